@@ -4,6 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { Button } from '../common/button.ts';
 import { Notice } from '../common/states.ts';
 import { useLoad } from '../common/use-load.ts';
+import { withClickPaths } from './click-paths.ts';
 import { type Answer, call, useMay, watchGuarded } from './pages/endpoints.ts';
 import { useWhoami } from './whoami.ts';
 
@@ -52,7 +53,7 @@ export function Impacts(): VNode<any> {
         Notice,
         { key: number, tone: 'warning' },
         h('strong', null, text),
-        h('p', null, wayBack),
+        h('p', null, withClickPaths(wayBack)),
         may('impact-dismiss') && h(Button, { isSmall: true, onClick: () => dismiss(number) }, 'This is intended'),
       ),
     ),

@@ -64,9 +64,9 @@ const steps: readonly (readonly [string, (world: World) => Promise<void>])[] = [
   ['an alias domain and an address that discards are added', useAliasDomain],
 ];
 
-/** The steps beyond the main path. No other step needs their data. */
-const longSteps = new Set([useSending, useOperators, checkRoles, useLifeCycle, useAliasDomain]);
-const quickSteps = steps.filter(([, step]) => !longSteps.has(step));
+/** The main paths that `month.network.test.ts` does not take. They need no data of the other steps. */
+const mainPaths = new Set([checkEmptyPages, useDomains, useSettings, useAudit, signInAsOperator]);
+const quickSteps = steps.filter(([, step]) => mainPaths.has(step));
 
 void test('the pages of the console', requiresTool('chromium', 'oathtool'), async (t) => {
   const world = await startWorld(t);

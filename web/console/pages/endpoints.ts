@@ -4,6 +4,7 @@ import type * as accountSearch from '../../../actors/admin/account/account-searc
 import type { accountSet } from '../../../actors/admin/account/account-set.ts';
 import type * as undelete from '../../../actors/admin/account/undelete/undelete-admin.ts';
 import type * as address from '../../../actors/admin/address/address-admin.ts';
+import type { alertsTest } from '../../../actors/admin/alerts/alerts-admin.ts';
 import type { auditSearch } from '../../../actors/admin/audit/audit-admin.ts';
 import type { backupStatus } from '../../../actors/admin/backup/backup-status.ts';
 import type * as certificate from '../../../actors/admin/certificate/certificate-admin.ts';
@@ -52,7 +53,8 @@ import type * as spam from '../../../actors/admin/spam/spam-admin.ts';
 import type { traceAdmin } from '../../../actors/admin/status/trace.ts';
 import type * as suppression from '../../../actors/admin/suppression/suppression-admin.ts';
 import type * as webhook from '../../../actors/admin/webhook/webhook-admin.ts';
-import { admin, exchange } from '../../common/api.ts';
+import { admin, ApiError, exchange } from '../../common/api.ts';
+import { fixInConsole, withClickPaths } from '../click-paths.ts';
 import { useWhoami } from '../whoami.ts';
 
 interface Endpoints {
@@ -77,6 +79,7 @@ interface Endpoints {
   'allow-check-file': typeof listRows.allow.checkFile;
   'allow-list': typeof listRows.allow.list;
   'allow-remove': typeof listRows.allow.remove;
+  'alerts-test': typeof alertsTest;
   audit: typeof auditSearch;
   'backup-status': typeof backupStatus;
   'block-add': typeof listRows.block.add;
@@ -233,8 +236,24 @@ export function watchGuarded(names: readonly string[], show: (warnings: readonly
   return () => (answered = undefined);
 }
 
+function throwReworded(error: unknown): never {
+  if (!(error instanceof ApiError) || error.fix === undefined) throw error;
+  const { code, message, fix, status } = error;
+  throw new ApiError({ code, text: message, fix: fixInConsole(code, fix) }, status);
+}
+
+function withRewordedNotes<Value>(answer: Value): Value {
+  const fields = (answer ?? {}) as Record<string, unknown>;
+  const reworded = (note: unknown): unknown => (typeof note === 'string' ? withClickPaths(note) : note);
+  for (const name of ['notes', 'warnings']) {
+    const notes = fields[name];
+    if (Array.isArray(notes)) fields[name] = notes.map(reworded);
+  }
+  return answer;
+}
+
 export async function call<Name extends keyof Endpoints>(name: Name, args: Args<Name>): Promise<Answer<Name>> {
-  const answer = await admin<Answer<Name>>(name, args);
+  const answer = withRewordedNotes(await admin<Answer<Name>>(name, args).catch(throwReworded));
   answered?.(name, answer);
   return answer;
 }
@@ -249,7 +268,7 @@ export async function upload<Name extends keyof Endpoints>(
   const response = await exchange((headers) => {
     headers.set('content-type', 'application/octet-stream');
     return fetch(path, { method: 'POST', headers, body });
-  });
+  }).catch(throwReworded);
   return (await response.json()) as Answer<Name>;
 }
 

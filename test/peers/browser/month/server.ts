@@ -3,7 +3,7 @@ import { doesNotMatch, equal } from 'node:assert/strict';
 import { button, expectRefusal, navigationLink, open, rowsOf, shows, submit, takeSecret } from '../pages/world.ts';
 import { openTab } from '../support/browser.ts';
 import { confirmTotp, enterPassword, originOf, saveRecoveryCodes } from '../support/sign-in.ts';
-import { boss, check, type Office, type Task, useBackups } from './office.ts';
+import { boss, check, eventually, type Office, type Task, useBackups } from './office.ts';
 
 async function addDeputy(office: Office): Promise<void> {
   const { page, browser, node } = office;
@@ -59,8 +59,27 @@ async function checkDns(office: Office): Promise<void> {
   dns.zone.delete(`TXT ${name}`);
 }
 
+/** Step 13 of the tutorial. */
+async function testAlerts(office: Office): Promise<void> {
+  const { page, node, remote } = office;
+  const address = 'admin@home.example';
+
+  await open(page, 'Settings');
+  await page.getByRole('main').getByRole('searchbox').fill('alerts.email');
+  await button(page, 'Edit alerts.email').click();
+  await submit(page, 'Save', { Value: address });
+  await button(page, 'Send a test alert').click();
+  await shows(page, 'Sent a test alert');
+
+  await eventually('the alert arrives', () =>
+    remote.mails.some(({ to, wire }) => to.join().includes(address) && /is a test/.test(wire.toString())),
+  );
+  await node.admin('settings-set', { key: 'alerts.email', value: null });
+}
+
 export const serverTasks: readonly Task[] = [
   { name: 'a deputy', run: addDeputy },
   { name: 'checking backups', run: checkBackups },
   { name: 'checking DNS', run: checkDns },
+  { name: 'a test alert', isLong: true, run: testAlerts },
 ];

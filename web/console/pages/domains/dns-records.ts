@@ -5,6 +5,7 @@ import { capitalized, formatCount } from '../../../common/format.ts';
 import { Badge, Card } from '../../../common/layout.ts';
 import { ErrorNotice, loaded, Notice } from '../../../common/states.ts';
 import { useLoad } from '../../../common/use-load.ts';
+import { withClickPaths } from '../../click-paths.ts';
 import { type Answer, call } from '../endpoints.ts';
 
 type Checked = Answer<'dns-check'>['records'][number];
@@ -37,12 +38,12 @@ function recordView({ type, name, value, why, isNeeded, state, found = [], cure 
         h(Badge, { tone: !isNeeded && tone === 'bad' ? 'neutral' : tone }, text),
       ),
     ),
-    h('small', { class: 'muted' }, capitalized(why)),
+    h('small', { class: 'muted' }, capitalized(withClickPaths(why))),
     value !== null && h(Copyable, { text: value, label: `the ${type} record of ${name}` }),
     found.length > 0 &&
       (state !== 'published' || value === null) &&
       h('small', null, 'Found: ', h('code', null, found.join(', '))),
-    fix != null && h('small', { class: 'wraps' }, capitalized(fix)),
+    fix != null && h('small', { class: 'wraps' }, capitalized(withClickPaths(fix))),
   );
 }
 

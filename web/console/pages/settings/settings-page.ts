@@ -5,6 +5,7 @@ import { SearchField } from '../../../common/form.ts';
 import { Card, Page, Tabs } from '../../../common/layout.ts';
 import { useQuery } from '../../../common/router.ts';
 import { Empty, loaded } from '../../../common/states.ts';
+import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { askForm } from '../parts.ts';
@@ -51,6 +52,16 @@ const addForDomain = (patterns: Answer<'settings-describe'>['patterns']) =>
       call('settings-set', { key: pattern.replace('<domain>', () => domain.trim()), value }),
   });
 
+function TestAlert(): ComponentChildren {
+  const onClick = async (): Promise<void> => {
+    for (const { receiver, error } of await call('alerts-test', { isDirect: false })) {
+      if (error === null) toast(`Sent a test alert (${receiver}). Check that it arrives.`);
+      else toast(`The test alert was not sent (${receiver}): ${error}`, { tone: 'bad' });
+    }
+  };
+  return useMay()('alerts-test') && h(Button, { isSmall: true, onClick }, 'Send a test alert');
+}
+
 export function SettingsPage(): VNode<any> {
   const mayChange = useMay()('settings-set');
   const [text, setText] = useQuery('q');
@@ -91,7 +102,7 @@ export function SettingsPage(): VNode<any> {
     return shown.map(({ word, title, rows, ...section }) =>
       h(
         Card,
-        { key: word, title, description: isNarrowed && section.topic },
+        { key: word, title, description: isNarrowed && section.topic, actions: word === 'alerts' && h(TestAlert, null) },
         settingTable(`${word} settings`, rows, mayChange ? load.reload : null),
       ),
     );
