@@ -12,7 +12,13 @@ import { adminSocketPath } from '../../runtime/admin/admin-socket.ts';
 import type { EdgeSpec } from '../../runtime/node/edges.ts';
 import type { CertificateSet } from '../../runtime/threads/control-channel.ts';
 import type { CourierWorkerConfig } from '../delivery/courier/worker.ts';
-import { drainDelayMsOf, isOpenToMail, type MailConfig, uploadBufferBytes, ownOriginOf } from '../base/config/config.ts';
+import {
+  drainDelayMsOf,
+  isOpenToMail,
+  type MailConfig,
+  uploadBufferBytes,
+  ownOriginOf,
+} from '../base/config/config.ts';
 import type { HttpListener, HttpRole } from '../base/config/http-listener.ts';
 import type { HttpWorkerConfig } from './http/worker.ts';
 import type { ImapWorkerConfig } from './imap/worker.ts';

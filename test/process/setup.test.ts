@@ -51,7 +51,10 @@ void test('setup can be repeated before and after the start, doctor accepts its 
   assert.deepEqual(dns.asked, ['MX example.org']);
   assert.deepEqual(first.encryption, { isEnabled: true, keyFile: `${dataDir}.key` });
   assert.equal(statSync(`${dataDir}.key`).mode & 0o777, 0o600);
-  assert.equal(first.dns.records.find(({ name }) => name === '_jmap._tcp.example.org')?.value, '0 1 443 mx1.example.org.');
+  assert.equal(
+    first.dns.records.find(({ name }) => name === '_jmap._tcp.example.org')?.value,
+    '0 1 443 mx1.example.org.',
+  );
   assert.match(first.nextSteps.join(), /doctor.*set auth\.publicUrl https:\/\/mx1\.example\.org .*operator add/);
   assert.match(first.nextSteps[0]!, /^Copy the store key/);
   assert.ok(!readFileSync(join(dataDir, 'store.lmdb')).includes('PRIVATE KEY'));

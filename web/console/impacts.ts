@@ -2,6 +2,7 @@
 import { Fragment, h, type VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Button } from '../common/button.ts';
+import { formatTime } from '../common/format.ts';
 import { Notice } from '../common/states.ts';
 import { useLoad } from '../common/use-load.ts';
 import { withClickPaths } from './click-paths.ts';
@@ -9,6 +10,8 @@ import { type Answer, call, useMay, watchGuarded } from './pages/endpoints.ts';
 import { useWhoami } from './whoami.ts';
 
 const shownMax = 3;
+/** The deadline as the server writes it, which does not know the reader's time zone. */
+const utcTime = /[\d-]{10} \d\d:\d\d UTC/;
 const none: Answer<'impact-list'> = { impacts: [] };
 
 export function Impacts(): VNode<any> {
@@ -48,12 +51,12 @@ export function Impacts(): VNode<any> {
         unlisted.map((warning) => h('p', null, warning)),
         h(Button, { isSmall: true, onClick: () => setWarnings([]) }, 'Understood'),
       ),
-    shown.map(({ number, text, wayBack }) =>
+    shown.map(({ number, text, wayBack, untilMs }) =>
       h(
         Notice,
         { key: number, tone: 'warning' },
         h('strong', null, text),
-        h('p', null, withClickPaths(wayBack)),
+        h('p', null, withClickPaths(wayBack).replace(utcTime, formatTime(untilMs))),
         may('impact-dismiss') && h(Button, { isSmall: true, onClick: () => dismiss(number) }, 'This is intended'),
       ),
     ),

@@ -153,7 +153,7 @@ function summaryOf(
   if (!node.isOpenToMail && mxHosts.includes(hostname)) {
     notes.push(
       `other servers deliver only to port 25 of ${hostname}, where this node does not listen: set smtp.listen = ":25" in ` +
-        'ringpost.toml in its data directory (or in its --config file) and restart it, or forward port 25 to it',
+        'ringpost.toml in its data directory (or in its own configuration file) and restart it, or forward port 25 to it',
     );
   }
   if (relayTo != null) {

@@ -11,7 +11,10 @@ void test('the fix of an error names the place in the console', () => {
   const errors = [noSuchDomain('a.example'), domainsRequired('domain-admin')];
   deepEqual(
     errors.map(({ data }) => fixInConsole(data.code, data.fix!)),
-    ['check the spelling under “Domains”, or use “Domains > Add domain”.', 'enter its domains under "Limit to domains".'],
+    [
+      'check the spelling under “Domains”, or use “Domains > Add domain”.',
+      'enter its domains under "Limit to domains".',
+    ],
   );
 });
 
@@ -37,8 +40,15 @@ void test('each entry names a command, and labels that the console has', () => {
   const files = globSync(join(import.meta.dirname, '../../../web/console/{page-table.ts,pages/**/*.ts}'));
   const source = files.map((file) => readFileSync(file, 'utf8')).join();
   const labels = Object.values(clickPaths).flatMap((path) => path.split(',')[0]!.split(' > '));
-  const isCommand = (pattern: string): boolean => commandTable.rows.some(({ name }) => `${pattern} `.startsWith(`${name} `));
+  const isCommand = (pattern: string): boolean =>
+    commandTable.rows.some(({ name }) => `${pattern} `.startsWith(`${name} `));
 
-  deepEqual(Object.keys(clickPaths).filter((pattern) => !isCommand(pattern)), []);
-  deepEqual(labels.filter((label) => !label.startsWith('$') && !source.includes(`'${label}'`)), []);
+  deepEqual(
+    Object.keys(clickPaths).filter((pattern) => !isCommand(pattern)),
+    [],
+  );
+  deepEqual(
+    labels.filter((label) => !label.startsWith('$') && !source.includes(`'${label}'`)),
+    [],
+  );
 });

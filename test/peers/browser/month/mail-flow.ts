@@ -3,7 +3,18 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { startRemote } from '../../../support/courier-remote.ts';
 import { atEnd } from '../../../support/process-place.ts';
 import { button, counts, expectRefusal, open, rowsOf, shows, submit } from '../pages/world.ts';
-import { addPerson, arrival, asUser, boss, check, command, eventually, type Office, receive, type Task } from './office.ts';
+import {
+  addPerson,
+  arrival,
+  asUser,
+  boss,
+  check,
+  command,
+  eventually,
+  type Office,
+  receive,
+  type Task,
+} from './office.ts';
 
 async function addGroup(office: Office): Promise<void> {
   const { page } = office;
@@ -80,11 +91,16 @@ async function retry(office: Office): Promise<void> {
   await button(page, `Retry message to ${to}`).click();
 
   await eventually('the message arrives', () => busy.mails.length === 1);
+  const changes = otherAdmin.attempts.filter(({ endpoint }) => endpoint === 'queue-change');
+  deepEqual(
+    changes.map(({ answer }) => JSON.parse(answer)),
+    [{ changed: [] }],
+  );
 }
 
 export const mailFlowTasks: readonly Task[] = [
   { name: 'group', run: addGroup },
   { name: 'shared mailbox access', run: shareMailbox },
   { name: 'finding mail', run: findMail },
-  { name: 'retry', run: retry },
+  { name: 'retry', selecting: ['queue-change'], run: retry },
 ];

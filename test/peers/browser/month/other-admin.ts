@@ -26,7 +26,7 @@ function isHarmless({ endpoint, writes, status, answer }: Attempt, selecting: re
   // The arguments are invalid for any caller.
   if (status === 400) return answer.includes('"badArguments"');
   // The id of another domain's item is answered like an unknown one.
-  if (status === 404) return true;
+  if (status === 404 || (status === 409 && answer.includes('"noTrace"'))) return true;
   return status === 200 && !firstDomain.test(answer) && (!writes || selecting.includes(endpoint));
 }
 

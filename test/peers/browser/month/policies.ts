@@ -3,7 +3,18 @@ import { equal, match } from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import type { Locator, Page } from 'playwright-core';
 import { button, counts, open, rowsOf, shows, submit } from '../pages/world.ts';
-import { addPerson, arrival, boss, check, command, eventually, type Office, offer, receive, type Task } from './office.ts';
+import {
+  addPerson,
+  arrival,
+  boss,
+  check,
+  command,
+  eventually,
+  type Office,
+  offer,
+  receive,
+  type Task,
+} from './office.ts';
 
 const field = (within: Page | Locator, label: string): Locator => within.getByLabel(label, { exact: true });
 
@@ -104,8 +115,12 @@ async function holdAndExport(office: Office): Promise<void> {
   await check(office, 'legal hold dialog');
   await submit(page, 'Place hold', { Account: address, Note: 'Tax audit' });
   await shows(rowsOf(page, 'Legal holds'), 'Tax audit');
-  await check(office, 'legal holds');
+
   await node.admin('account-remove', { address });
+  await page.reload();
+  await shows(page, 'Accounts > Removed accounts > Undelete');
+  await check(office, 'legal holds');
+  await button(page.locator('.notice', { hasText: address }), 'This is intended').click();
 
   await page.getByRole('link', { name: 'Search mail' }).click();
   await field(page, 'Search for').fill('falcon');

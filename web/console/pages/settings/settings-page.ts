@@ -102,7 +102,12 @@ export function SettingsPage(): VNode<any> {
     return shown.map(({ word, title, rows, ...section }) =>
       h(
         Card,
-        { key: word, title, description: isNarrowed && section.topic, actions: word === 'alerts' && h(TestAlert, null) },
+        {
+          key: word,
+          title,
+          description: isNarrowed && section.topic,
+          actions: word === 'alerts' && h(TestAlert, null),
+        },
         settingTable(`${word} settings`, rows, mayChange ? load.reload : null),
       ),
     );
