@@ -8,38 +8,62 @@ export interface CsvRow {
   readonly cells: readonly (string | null)[];
 }
 
-/**
- * @param first the index of the first line to read
- * @param badLine makes the error that is thrown for a malformed row
- */
+/** Makes the error that refuses a file. */
+export type BadLine = (lineNumber: number, problem: string, fix: string) => OperationError;
+
+export const rowCharactersMax = 1_000_000;
+
+/** @param first the index of the first line to read */
 export function* csvRows(
-  lines: readonly string[],
+  lines: Iterable<string>,
   first: number,
   separator: string,
-  badLine: (lineNumber: number, problem: string, fix: string) => OperationError,
+  badLine: BadLine,
 ): Generator<CsvRow, void, undefined> {
-  const text = lines.slice(first).join('\n');
-  const cell = new RegExp(`(?: *"([^"]*(?:""[^"]*)*)" *|(?! *")([^${separator}\\n]*))([${separator}\\n]|$)`, 'y');
-  let lineNumber = first + 1;
-  while (cell.lastIndex < text.length) {
-    const cells: (string | null)[] = [];
-    const row = { lineNumber, cells };
-    for (let end = separator; end === separator; ) {
-      const match = cell.exec(text);
-      if (match === null) {
-        throw badLine(
-          lineNumber,
-          'has a quoted value that does not end properly',
-          'write a quote inside a value as ""',
-        );
+  const cellStart = new RegExp(` *"|([^${separator}]*)`, 'y');
+  let lineNumber = 0;
+  let row = { lineNumber, cells: [] as (string | null)[] };
+  let characters = 0;
+  /** The text so far of a quoted cell that has not ended. */
+  let quoted: string | null = null;
+  const badQuote = (): OperationError =>
+    badLine(row.lineNumber, 'has a quoted value that does not end properly', 'write a quote inside a value as ""');
+
+  for (const line of lines) {
+    if (lineNumber++ < first) continue;
+    if (quoted === null) {
+      row = { lineNumber, cells: [] };
+      characters = 0;
+    } else if ((characters += line.length + 1) > rowCharactersMax) throw badQuote();
+
+    for (let at = 0; at <= line.length; at++) {
+      if (quoted === null) {
+        cellStart.lastIndex = at;
+        const bare = cellStart.exec(line)?.[1];
+        at = cellStart.lastIndex;
+        if (bare !== undefined) {
+          row.cells.push(/^ *(NULL|\\N) *$/.test(bare) ? null : bare);
+          continue;
+        }
+        quoted = '';
       }
-      const [whole, quoted, bare = ''] = match;
-      cells.push(quoted?.replaceAll('""', '"') ?? (/^ *(NULL|\\N) *$/.test(bare) ? null : bare));
-      lineNumber += whole.split('\n').length - 1;
-      end = match[3] ?? '';
+
+      let end = line.indexOf('"', at);
+      while (end !== -1 && line[end + 1] === '"') end = line.indexOf('"', end + 2);
+      if (end === -1) {
+        quoted += `${line.slice(at)}\n`;
+        break;
+      }
+
+      row.cells.push((quoted + line.slice(at, end)).replaceAll('""', '"'));
+      quoted = null;
+      at = end + 1;
+      while (line[at] === ' ') at++;
+      if (at < line.length && line[at] !== separator) throw badQuote();
     }
-    yield row;
+    if (quoted === null) yield row;
   }
+  if (quoted !== null) throw badQuote();
 }
 
 /** Returns true for an empty row, a comment, and the rules and the row count that SQL clients print. */
@@ -52,6 +76,6 @@ export function isLayoutRow({ cells }: CsvRow): boolean {
 
 /** Returns null if the text is not a truth value. */
 export function truthOf(text: string): boolean | null {
-  if (/^(1(\.0+)?|t|true|y|yes|on)$/i.test(text)) return true;
-  return /^(0(\.0+)?|f|false|n|no|off)$/i.test(text) ? false : null;
+  if (/^(1(\.0+)?|t|true|y|yes|on|ja|wahr|oui|vrai)$/i.test(text)) return true;
+  return /^(0(\.0+)?|f|false|n|no|off|nein|falsch|non|faux)$/i.test(text) ? false : null;
 }

@@ -8,7 +8,7 @@ import { readLines, sourceName } from '../../../runtime/cli/lines.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, safeText } from '../../../runtime/cli/units.ts';
 import { parseDomain } from '../../mail/address.ts';
-import { readImportedLines } from '../imported-text.ts';
+import { columnFlags, columnOptionsOf, readImportedLines } from '../imported-text.ts';
 import { accountImport } from './account-admin.ts';
 import type { Entry } from './import/entry.ts';
 
@@ -37,7 +37,7 @@ export const accountImportCli: readonly CliRow[] = [
       { flags: '--shadow <path>', summary: 'shadow file with the passwords of a Unix passwd file' },
       { flags: '--quotas <path>', summary: 'file with ADDRESS:SIZE lines, such as dovecot-quotas.cf' },
       { flags: '--format <format>', summary: 'passwd, csv or jsonl; detected by default' },
-      { flags: '--ignore-columns <names>', summary: 'CSV columns to skip, separated by commas' },
+      ...columnFlags,
       { flags: '--encoding <name>', summary: 'encoding of a file that is not UTF-8 or UTF-16, e.g. windows-1252' },
       { flags: '--progress', summary: 'show progress even when standard error is not a terminal' },
     ],
@@ -107,10 +107,9 @@ async function readEntries(cli: Cli, input: Input): Promise<Entry[]> {
   return readAccounts(await readImportedLines(cli, input), format, {
     domain: domain === null ? null : parseDomain(domain),
     defaultScheme,
-    ignoredColumns: input.option('ignore-columns')?.split(',') ?? [],
+    ...columnOptionsOf(cli, input),
     shadow: shadow === null ? null : await readLines(shadow, cli.io, extraFileBytesMax),
     quotas: quotas === null ? null : await readLines(quotas, cli.io, extraFileBytesMax),
-    nowMs: cli.clock.nowMs(),
     warn,
     onQuota(text, number) {
       const warning = unitWarning(sizeQuantity, text);

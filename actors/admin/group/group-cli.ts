@@ -6,10 +6,9 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import { joiningRules, otherPosts, postingRules, replyTargets } from '../../directory/group/protocol.ts';
-import { readImportedLines } from '../imported-text.ts';
+import { columnFlags, columnOptionsOf, readImportedLines } from '../imported-text.ts';
 import { withNotes } from '../life-cycle/walk.ts';
 import { groupCreate, groupList, groupRemove, groupSet, groupShow } from './group-admin.ts';
-import { readMemberFile } from './member-file.ts';
 import {
   allMembers,
   type Call,
@@ -108,7 +107,9 @@ async function change(cli: Cli, input: Input, field: 'add' | 'remove'): Promise<
 }
 
 async function importFile(cli: Cli, input: Input): Promise<void> {
-  const file = readMemberFile(await readImportedLines(cli, input));
+  const { readMemberFile } = await import('./member-file.ts');
+  const options = { ...columnOptionsOf(cli, input), group: input.argument('address') };
+  const file = readMemberFile(await readImportedLines(cli, input), options);
   const progress = startProgress(cli.io, cli.clock, 'rows', input.flag('progress'));
   const done = await importMembers(callerOf(cli), file, {
     address: input.argument('address'),
@@ -299,11 +300,13 @@ export const groupCli: readonly CliRow[] = [
     summary: groupImport.summary,
     details:
       'The file has one address per line, or a header row with the columns address, name and status. Rows with an error are\n' +
-      'reported by line, and the others are imported. A person who has unsubscribed stays unsubscribed.',
+      'reported by line, and the others are imported. A person who has unsubscribed stays unsubscribed.\n' +
+      'It also reads the exports of Google, Microsoft 365, Exchange, Mailman and Sympa, and leaves out the rows of other groups.',
     args: [address, { name: '<file>', summary: 'the CSV file; - for standard input' }],
     options: [
       { flags: '--replace', summary: 'then remove the members that are not in the file, unless a row was refused' },
       { flags: '--dry-run', summary: 'count what would change, and change nothing' },
+      ...columnFlags,
       { flags: '--encoding <name>', summary: 'encoding of a file that is not UTF-8 or UTF-16, e.g. windows-1252' },
       progressOption,
     ],

@@ -19,7 +19,7 @@ import { ask, query } from '../directory.ts';
 import { groupNotices, groupShow } from './group-admin.ts';
 import { memberImpacts } from './group-impacts.ts';
 import { requireGroup, requireLocal } from './lookup.ts';
-import { exportHeader, exportLine, type MemberFile, readMemberFile } from './member-file.ts';
+import type { MemberFile } from './member-file.ts';
 import { changeMembers, listMembers, MemberResolver, naming } from './members.ts';
 import { type ImportedMembers, type MemberPage, memberStatuses, type ShownMember } from './shapes.ts';
 
@@ -72,6 +72,7 @@ export const groupExport = adminRow({
   access: byAccount,
   async run(context, args) {
     const { members, next } = await listMembers(context, await requireGroup(context, args.address), args);
+    const { exportHeader, exportLine } = await import('./member-file.ts');
     const csv = (args.after === null ? exportHeader : '') + members.map(exportLine).join('');
     return { csv, count: members.length, next };
   },
@@ -204,10 +205,10 @@ export async function importMembers(call: Call, file: MemberFile, options: Impor
   return { isDryRun: dryRun, added, unchanged: seen.size - added, removed: stale.length, problems, notes };
 }
 
-function requireSize({ entries, problems }: MemberFile): void {
+function requireSize({ entries, problems, notes }: MemberFile): void {
   if (entries.length + problems.length === 0) {
     throw refused('nothingImported', {
-      problem: 'The file contains no members, so nothing was changed.',
+      problem: ['The file contains no members, so nothing was changed.', ...notes].join(' '),
       fix: 'write one address per line, or CSV with a header such as address,name.',
     });
   }
@@ -218,7 +219,10 @@ function requireSize({ entries, problems }: MemberFile): void {
   });
 }
 
-const fileOf = (text: string): MemberFile => readMemberFile(text.replace(/^\ufeff/, '').split(/\r{0,2}\n|\r/));
+async function fileOf(text: string, group: string): Promise<MemberFile> {
+  const { readMemberFile } = await import('./member-file.ts');
+  return readMemberFile(text.split(/\r{0,2}\n|\r/), { group });
+}
 
 export const groupImportCsv = adminRow({
   name: 'group-import-csv',
@@ -233,12 +237,12 @@ export const groupImportCsv = adminRow({
   async impacts(context, { address: group, text, replace, dryRun }) {
     if (dryRun) return [];
 
-    const { entries, problems } = fileOf(text);
+    const { entries, problems } = await fileOf(text, group);
     const remove = replace && entries.length > 0 && problems.length === 0 ? 'all' : [];
     return await memberImpacts(context, { address: group, add: subscribedOf(entries), remove });
   },
   async run(context, { text, ...options }) {
-    const file = fileOf(text);
+    const file = await fileOf(text, options.address);
     return await importMembers((row, args) => row.handle(context, args, new Uint8Array(0)), file, options);
   },
 });

@@ -9,10 +9,9 @@ import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { listLimits, type ListName, type NewEntry } from '../../inbound/sender-lists/protocol.ts';
 import { csvLine } from '../csv-cells.ts';
-import { readImportedLines } from '../imported-text.ts';
+import { columnFlags, columnOptionsOf, readImportedLines } from '../imported-text.ts';
 import { parseCsvTime } from '../suppression/csv-time.ts';
 import { type EntryPage, type ListedEntry, listRows } from './list-admin.ts';
-import { readListFile } from './list-file.ts';
 import type { Owner } from './list-stores.ts';
 
 const problemsShownMax = 100;
@@ -126,6 +125,7 @@ const rowsOf = (list: ListName): readonly CliRow[] => [
       ...entryOptions,
       { flags: '--skip-invalid', summary: 'import the valid lines of a file that also has invalid ones' },
       { flags: '--dry-run', summary: 'only check the file' },
+      ...columnFlags,
       { flags: '--encoding <name>', summary: 'encoding of a file that is not UTF-8 or UTF-16, e.g. windows-1252' },
       progressOption,
     ],
@@ -200,7 +200,8 @@ async function* pages(cli: Cli, list: ListName, input: Input, search?: string): 
 
 /** Reads and checks the whole file, and reports each line that is left out. */
 async function importedEntries(cli: Cli, list: ListName, input: Input) {
-  const file = readListFile(await readImportedLines(cli, input), list, ownerOf(input));
+  const { readListFile } = await import('./list-file.ts');
+  const file = readListFile(await readImportedLines(cli, input), list, ownerOf(input), columnOptionsOf(cli, input));
   const { problems, otherLines } = file;
   const name = sourceName(input.argument('file'));
   for (const warning of file.warnings) cli.note(safeText(`warning: ${warning}`));

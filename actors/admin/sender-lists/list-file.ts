@@ -6,17 +6,42 @@ import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { parseNetwork } from '../../../runtime/base/ip-networks.ts';
 import { badListEntry, parsePattern, unlessInvalid } from '../../inbound/inspect/lists/patterns.ts';
 import type { ListName, NewEntry } from '../../inbound/sender-lists/protocol.ts';
-import { nearest } from '../../../runtime/base/suggest.ts';
+import { safeText } from '../../../runtime/base/safe-text.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { bareAddress, unprotected } from '../csv-cells.ts';
-import { csvRows, isLayoutRow } from '../csv-rows.ts';
-import { isPattern, keyAndValue, type LineProblem, logicalLines } from '../postfix-table.ts';
+import { rowCharactersMax, truthOf } from '../csv-rows.ts';
+import { isPattern, keyAndValue, type LineProblem, type LogicalLine, logicalLines } from '../postfix-table.ts';
 import { parseCsvTime } from '../suppression/csv-time.ts';
+import { peopleOf, personOf } from '../table/addresses.ts';
+import type { ColumnOptions, Meaning } from '../table/columns.ts';
+import type { Lookahead } from '../table/layout.ts';
+import { readTable, type Row, SkippedRows, type TableKind } from '../table/read-table.ts';
+import type { RowResult, TableFile } from '../table/shapes.ts';
+import {
+  anyOf,
+  decisiveHeaders,
+  deleted,
+  inactiveValues,
+  isMarked,
+  mailHeaders,
+  spellingOf,
+  truthValues,
+} from '../table/words.ts';
 import { checkedEntry, type GivenEntry, type Owner } from './list-stores.ts';
 
+interface ScopedEntry {
+  readonly entry: NewEntry;
+  /** Absent unless the file names the domain whose list has the entry. */
+  readonly domain?: string;
+}
+
+interface SenderOptions extends ColumnOptions {
+  readonly list: ListName;
+  readonly owner: Owner;
+}
+
 export interface ListFile {
-  /** `domain` is absent unless the file names the domain whose list has the entry. */
-  readonly entries: { readonly entry: NewEntry; readonly domain?: string }[];
+  readonly entries: ScopedEntry[];
   readonly problems: LineProblem[];
   /** The lines that the file itself assigns to the other list. */
   readonly otherLines: number[];
@@ -24,156 +49,247 @@ export interface ListFile {
 }
 
 type Found = GivenEntry & { readonly list?: ListName; readonly scope?: string };
-/** `read` throws an `OperationError` for a bad line. */
-type Line = { readonly line: number; read(): readonly Found[] };
 
-const titles = {
-  sender:
-    'sender senders address addresses email emails emailaddress emailaddresses mail from domain domains value entry blocked blockedsenders safesenders allowed allowedsenders',
-  network: 'network networks ip ips ipaddress cidr client',
-  scope: 'scope',
-  list: 'list action',
-  note: 'note notes comment comments reason description',
-  expires: 'expires expiry expiresat expiration until',
-};
-type Column = keyof typeof titles;
-const columns = new Map(
-  Object.entries(titles).flatMap(([column, names]) => names.split(' ').map((name) => [name, column as Column])),
+const blockValues =
+  'block(ed)? den(y|ied) reject(ed)? discard (black|block|deny)list(ed|from)? blockedsenders? blockier(en|t)';
+const allowValues =
+  'allow(ed)? ok permit(ted)? accept(ed)? safe trust(ed)? approved (white|allow|safe|welcome)list(ed|from)? (safe|allowed|trusted)senders? erlaub(en|t) zulassen';
+const blockWords = anyOf(blockValues, String.raw`5\d\d`);
+const allowWords = anyOf(allowValues);
+const listWords = anyOf(blockValues, allowValues);
+const decisiveValues = anyOf(
+  blockValues,
+  allowValues,
+  inactiveValues,
+  'white black pass bypass unblock(ed)? (do)?not(block|spam|junk) neverblock always(allow|block) quarantine outbound url filehash',
 );
-const spellingOf = (title: string): string => title.toLowerCase().replace(/[\s_"'*:#-]/g, '');
 
-const separators = [',', ';', '\t', '|'];
-const titleLinesMax = 20;
+const listed = '(senders?(anddomains)?|(sender)?domains?|address(es)?|emails?)?';
+const meanings = {
+  sender: {
+    label: 'Sender',
+    headers: [
+      anyOf(
+        mailHeaders,
+        'senders? sender(address|email) absender (email)?address(es)? emails from domains? value entry',
+      ),
+    ],
+    repeats: 'all',
+  },
+  blocked: {
+    label: 'Blocked sender',
+    headers: [anyOf(`(blocked|(black|block|deny)list(ed)?)${listed}`)],
+    repeats: 'all',
+  },
+  allowed: {
+    label: 'Allowed sender',
+    headers: [anyOf(`(allowed|safe|trusted|approved|(white|allow|safe)list(ed)?)${listed}`)],
+    repeats: 'all',
+  },
+  network: { label: 'Network', headers: [anyOf('networks? ips? ipaddress cidr client')], repeats: 'all' },
+  scope: { label: 'For the domain', headers: [anyOf('scope object')], repeats: 'all' },
+  list: {
+    label: 'Block or allow',
+    headers: [anyOf('list action')],
+    vague: {
+      headers: anyOf('(list|entry|rule)?type? option status state policy rule verdict category kind aktion'),
+      values: listWords,
+    },
+    repeats: 'all',
+  },
+  note: { label: 'Note', headers: [anyOf('notes? comments? reason description')], repeats: 'all' },
+  expires: {
+    label: 'Expiry date',
+    headers: [anyOf('expires(at|on)? expir(y|ation)(date)? (valid)?until removeon')],
+    repeats: 'all',
+  },
+  enabled: { label: 'In force (yes or no)', headers: [anyOf('(is)?(enabled|active)')] },
+  deleted,
+} satisfies Record<string, Meaning>;
+type Column = keyof typeof meanings;
 
-const listOfAction = (action: string): ListName | undefined =>
-  /^(?:block(?:ed)?|deny|reject|discard|5\d\d)$/i.test(action)
-    ? 'block'
-    : /^(?:allow(?:ed)?|ok|permit|accept)$/i.test(action)
-      ? 'allow'
-      : undefined;
+const forOtherList = { block: 'It belongs on the allow list.', allow: 'It belongs on the block list.' } as const;
+
+function listOfAction(action: string): ListName | undefined {
+  const spelling = spellingOf(action);
+  if (/\.\w/.test(action)) return undefined;
+  return blockWords.test(spelling) ? 'block' : allowWords.test(spelling) ? 'allow' : undefined;
+}
+
+const isSender = (text: string): boolean =>
+  /[@.:]\w/.test(text) && !/[\s,;|]/.test(text) && patternOrNull(text) !== null;
+const isDecisive = (text: string): boolean =>
+  !/\.\w/.test(text) && (decisiveValues.test(spellingOf(text)) || truthValues.test(spellingOf(text)));
+
 /** In capitals, as access(5) writes them, so that a note such as "hold on" is none. */
 const otherAction =
   /^(?:DUNNO|HOLD|FILTER|PREPEND|REDIRECT|BCC|INFO|WARN|DEFER\w*|dunno|4\d\d|(?:permit|reject|check|defer)_\w+)$/;
 
 /** @throws {OperationError} `badFile` if the file as a whole cannot be read */
-export function readListFile(written: readonly string[], list: ListName, owner: Owner): ListFile {
+export function readListFile(
+  lines: Iterable<string>,
+  list: ListName,
+  owner: Owner,
+  options: ColumnOptions = {},
+): ListFile {
   const file: ListFile = { entries: [], problems: [], otherLines: [], warnings: [] };
-  const lines = written.map((line) => line.replace(/[\u200b\ufeff]/g, '').replace(/^\s*(?:sep=.\s*$|\x1a)/i, ''));
-  for (const { line, read } of tableLines(lines, file.warnings) ?? plainLines(lines)) {
-    try {
-      const found = read();
-      if (found.some((each) => (each.list ?? list) !== list)) file.otherLines.push(line);
-      else {
-        const checked = found.map(({ scope, ...given }) => ({
-          entry: checkedEntry(list, owner, given),
-          ...(scope && scope.toLowerCase() !== 'server' && { domain: parseDomain(scope) }),
-        }));
-        for (const each of checked) file.entries.push(each);
-      }
-    } catch (error) {
-      if (!(error instanceof OperationError)) throw error;
-      file.problems.push({ line, problem: error.message });
-    }
+  const { rows, notes } = openSenders(lines, { ...options, list, owner });
+  const skipped = new SkippedRows();
+  for (const row of rows) {
+    if ('entry' in row) file.entries.push(row.entry);
+    else if ('problem' in row) file.problems.push({ line: row.line, problem: row.problem });
+    else if (row.skipped !== forOtherList[list]) skipped.add(row);
+    else if (file.otherLines.at(-1) !== row.line) file.otherLines.push(row.line);
   }
-  return file;
+  return { ...file, warnings: [...notes, ...skipped.notes()] };
 }
 
 const badLine = (line: number, problem: string, fix: string): OperationError =>
-  refused('badFile', { problem: `Line ${line} ${problem}. Nothing was imported.`, fix: `${fix}.` });
+  refused('badFile', { problem: `Line ${line} ${safeText(problem)}. Nothing was imported.`, fix: `${fix}.` });
 
-/** Returns null if the file has no header row. A title may precede that. */
-function tableLines(lines: readonly string[], warnings: string[]): Line[] | null {
-  let best = { index: -1, separator: ',', known: 0 };
-  for (const [index, line] of lines.slice(0, titleLinesMax).entries()) {
-    if (/^\s*#/.test(line)) continue;
-    // No entry is dropped as part of a title.
-    if (
-      line
-        .split(/[\s,;|"]+/)
-        .some((word) => /[@.:]\w/.test(word) && !/^[\d.:]{1,10}$/.test(word) && patternOrNull(word) !== null)
-    )
-      break;
-    for (const separator of separators) {
-      const names = line.split(separator).flatMap((cell) => columns.get(spellingOf(cell)) ?? []);
-      if (names.length > best.known && (names.includes('sender') || names.includes('network')))
-        best = { index, separator, known: names.length };
-    }
-  }
-  if (best.index === -1) return null;
-  // A single title, such as "Blocked senders", heads a plain list.
-  if (!lines[best.index]!.includes(best.separator))
-    return plainLines(lines.map((line, at) => (at > best.index ? line : '')));
-  const withoutComments = lines.map((line) => (/^\s*#(?:\s|[^@]*$)/.test(line) ? '' : line));
-  const [header, ...rows] = csvRows(withoutComments, best.index, best.separator, badLine);
-  const names = header!.cells.map((cell) => cell?.trim() ?? '');
-  const places = names.map((name) => columns.get(spellingOf(name)));
-  const unused = names.filter((name, at) => name !== '' && places[at] === undefined);
-  for (const name of unused) {
+export function openSenders(lines: Iterable<string>, options: SenderOptions): TableFile<ScopedEntry> {
+  const kind: TableKind<Column, ScopedEntry> = {
+    badLine,
+    meanings,
+    keys: ['sender', 'blocked', 'allowed', 'network'],
     // Without one of these, an entry would apply to more mail than was meant.
-    const similar = nearest(spellingOf(name), ['network', 'scope', 'expires']);
-    if (similar !== null)
-      throw badLine(best.index + 1, `has the unknown column "${name}"`, `write "${similar}", or remove the column`);
-  }
-  if (unused.length > 0) warnings.push(`these columns are not imported: ${unused.join(', ')}.`);
-  return rows
-    .filter((row) => !isLayoutRow(row) && row.cells.join() !== header!.cells.join())
-    .map(({ lineNumber, cells }) => ({
-      line: lineNumber,
-      read: () => [
-        tableEntry(
-          cells.map((cell) => unprotected(cell?.trim() ?? '')),
-          names,
-          places,
-        ),
-      ],
-    }));
+    spellChecked: ['network', 'scope', 'expires'],
+    decisiveHeaders: anyOf(
+      decisiveHeaders,
+      'recipients?(address|domain)? rcpt to for mailbox account username appliesto wb allow block sendinginfrastructure',
+    ),
+    decisiveValues,
+    isDecisive: (value, header) =>
+      /^(?:status|policy|verdict|option)$/.test(header)
+        ? !/^(?:active|enabled)$/i.test(value)
+        : options.list === 'allow' && parseNetwork(value) !== null,
+    isKey: isSender,
+    // Lines with a sender and then an action can be those of an access table.
+    isTable: (rows) =>
+      rows.every((cells) => cells.some(isDecisive) && !(isSender(cells[0]!) && listOfAction(cells[1]!))),
+    guess: (columns) => (columns.length === 1 ? ['note'] : []),
+    readRow(row) {
+      if (row.values('deleted').some(isMarked)) return [{ skipped: 'It is marked as deleted.' }];
+      const isEnabled = truthOf(row.value('enabled') || 'yes');
+      if (isEnabled === null)
+        return [
+          { problem: `It has "${row.value('enabled')}" in the column "${row.header('enabled')}". Write yes or no.` },
+        ];
+      if (!isEnabled) return [{ skipped: 'It is switched off.' }];
+      return resultsOf({ line: row.line, text: row.value('sender') }, () => tableEntries(row), options);
+    },
+    readList: (list) => plainResults(list, options),
+  };
+  return readTable(lines, kind, options);
 }
 
-function tableEntry(
-  cells: readonly string[],
-  names: readonly string[],
-  places: readonly (Column | undefined)[],
-): Found {
-  const stray = cells.find((cell, at) => cell !== '' && !names[at]);
-  if (stray !== undefined)
-    throw badListEntry(stray, 'is in a column without a name', 'put a value that contains the separator in quotes');
-  const valuesOf = (column: Column): string[] => cells.filter((cell, at) => cell !== '' && places[at] === column);
-  const valueOf = (column: Column): string | undefined => {
-    const [value, other] = valuesOf(column);
+/** @param read throws an `OperationError` for a bad line */
+function resultsOf(
+  { line, text }: LogicalLine,
+  read: () => readonly Found[],
+  { list, owner }: SenderOptions,
+): RowResult<ScopedEntry>[] {
+  try {
+    return read().map(({ scope, ...given }) => {
+      if ((given.list ?? list) !== list) return { line, text: given.sender, skipped: forOtherList[list] };
+      const entry = checkedEntry(list, owner, given);
+      if (scope?.includes('@', 1))
+        throw badListEntry(scope, 'is one recipient, not a domain', 'add the entry to the list of that account');
+      return {
+        line,
+        entry: { entry, ...(scope && scope.toLowerCase() !== 'server' && { domain: parseDomain(scope) }) },
+      };
+    });
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    return [{ line, text: text.slice(0, 100), problem: error.message }];
+  }
+}
+
+function tableEntries({ values, header }: Row<Column>): Found[] {
+  const single = (column: Column): string | undefined => {
+    const [value, other] = values(column);
     if (other !== undefined)
       throw badListEntry(other, `is a second value for "${column}"`, 'remove one of the columns');
     return value;
   };
-  const [sender, network, action, expires] = [
-    valueOf('sender'),
-    valueOf('network'),
-    valueOf('list'),
-    valueOf('expires'),
-  ];
-  const list = action === undefined ? undefined : listOfAction(action);
-  if (action !== undefined && list === undefined) throw badListEntry(action, 'is not a list', 'write block or allow');
-  const expiresAtMs = expires === undefined || /^never$/i.test(expires) ? undefined : parseCsvTime(expires);
+
+  const [list, ...otherLists] = values('list').map(listOfAction);
+  if (values('list').length > 0 && (list === undefined || otherLists.some((other) => other !== list)))
+    throw badListEntry(values('list').join(', '), 'is not a list', 'write block or allow');
+
+  const expires = single('expires')?.slice(0, 100);
+  const expiresAtMs =
+    expires === undefined || /^never(?: expires?)?$/i.test(expires) ? undefined : parseCsvTime(expires);
   if (expiresAtMs === null)
     throw badListEntry(expires ?? '', 'is an invalid or ambiguous date', 'write it as 2027-03-01');
-  if ((sender ?? network) === undefined) throw badListEntry(cells.join(' ').trim(), 'has no sender');
-  return {
-    sender: bareAddress(sender ?? network ?? ''),
-    network: sender === undefined ? undefined : network,
-    note: valuesOf('note').join('; '),
-    expiresAtMs,
-    scope: valueOf('scope') ?? '',
-    ...(list && { list }),
-  };
+
+  const sender = single('sender');
+  const network = single('network');
+  const senders: Found[] = [
+    ...values('blocked').map((each) => ({ sender: each, list: list ?? 'block' })),
+    ...values('allowed').map((each) => ({ sender: each, list: list ?? 'allow' })),
+  ];
+  // Beside a sender, a column "Allowed" has marks, and an empty cell also says something.
+  const marks = header('blocked') ?? header('allowed');
+  if (sender !== undefined && marks !== null)
+    throw badListEntry(sender, `is ambiguous beside the column "${marks}"`, 'use a column "list" with block or allow');
+  if (sender !== undefined) senders.push({ sender });
+
+  const shared = { note: values('note').join('; '), expiresAtMs, scope: single('scope') ?? '', ...(list && { list }) };
+  if (senders.length > 0)
+    return senders.map((each) => ({ ...shared, ...each, sender: personOf(each.sender).address, network }));
+  if (network === undefined) throw refused('badListEntry', 'It has no sender.');
+  return [{ ...shared, sender: bareAddress(network) }];
 }
 
-function plainLines(lines: readonly string[]): Line[] {
-  const content = lines.map((line) => (/^\s*(?:;\s|\/\/|```|[-=_,;|"\s]*$)/.test(line) ? '' : line));
-  const isAccessTable = content.some((line) => !/^\s*#/.test(line) && /^\s*\S+\s+(?:REJECT|DISCARD|OK)\b/.test(line));
-  // Only Postfix continues a line with white space. Elsewhere the text after # is a note.
-  const logical = isAccessTable
-    ? logicalLines(content)
-    : content.map((text, at) => ({ line: at + 1, text: text.trim() })).filter(({ text }) => /^[^#]/.test(text));
-  return logical.map(({ line, text }) => ({ line, read: () => plainEntries(text) }));
+/** A heading such as "Safe senders" decides the list of the lines below it. Other titles may precede the first heading. */
+function* plainResults(lines: Lookahead<string>, options: SenderOptions): Generator<RowResult<ScopedEntry>> {
+  const headingOf = (text: string): Column | undefined => {
+    const spelling = /[@.]\w/.test(text) ? '' : spellingOf(text.replace(/[[\],;]/g, ''));
+    return (['sender', 'blocked', 'allowed', 'network'] as const).find((name) =>
+      meanings[name].headers[0]!.test(spelling),
+    );
+  };
+  const start = lines.head.findIndex(
+    (text) => headingOf(text) !== undefined || (!/^\s*#/.test(text) && text.split(/[\s,;|"]+/).some(isSender)),
+  );
+  const titleLines = headingOf(lines.head[start] ?? '') === undefined ? 0 : start;
+
+  let section: Pick<Found, 'list'> = {};
+  for (const line of entryLines(lines)) {
+    const heading = headingOf(line.text);
+    if (heading === 'blocked' || heading === 'allowed') section = { list: heading === 'blocked' ? 'block' : 'allow' };
+    if (heading !== undefined || line.line <= titleLines) continue;
+    yield* resultsOf(line, () => plainEntries(line.text).map((found) => ({ ...section, ...found })), options);
+  }
+}
+
+/** Only Postfix continues a line with white space. Elsewhere the text after # is a note. */
+function* entryLines({ head, all }: Lookahead<string>): Generator<LogicalLine> {
+  const isContent = (text: string): boolean => !/^(?:#|;\s|\/\/|```|[-=_,;|"\s]*$)/.test(text.trim());
+  const content = head.filter(isContent);
+  const isAccessTable = content.some((text) => /^\s*\S+\s+(?:REJECT|DISCARD|OK)\b/.test(text));
+  const margin = Math.min(...content.map((text) => text.search(/\S/)));
+
+  let pending: { line: number; text: string } | null = null;
+  let line = 0;
+  for (const written of all) {
+    line++;
+    const visible = written.replace(/[\u200b\ufeff]/g, '');
+    if (!isContent(visible)) continue;
+
+    // Long runs of separators would make the patterns for entries slow.
+    const short = visible.trim().replace(/[\s,;|]{40,}/g, '\t');
+    const text = isAccessTable ? (logicalLines([short])[0]?.text ?? '') : short;
+    if (pending !== null && isAccessTable && visible.search(/\S/) > margin && pending.text.length < rowCharactersMax) {
+      pending.text += ` ${text}`;
+      continue;
+    }
+    if (pending !== null) yield pending;
+    pending = { line, text };
+  }
+  if (pending !== null) yield pending;
 }
 
 const patternOrNull = (text: string): string | null => unlessInvalid(() => parsePattern(bareAddress(text)));
@@ -188,12 +304,37 @@ function plainEntries(text: string): Found[] {
   if (otherAction.test(action))
     throw badListEntry(action, 'is an action that a list does not have', 'write REJECT or OK, or remove the line');
   const list = /[,;|]$/.test(key) ? undefined : listOfAction(action);
-  if (list === undefined) return sendersIn(text);
+  // In "example.net safe to block" the word belongs to a note.
+  const isNote =
+    note !== '' && !/^(?:block(?:ed)?|deny|reject|discard|5\d\d|allow(?:ed)?|ok|permit|accept)$/i.test(action);
+  if (list === undefined || isNote) return sendersWithList(text);
   if (patternOrNull(keyAndValue(note).key) !== null && /\s(?:REJECT|DISCARD|OK)\b/.test(note)) {
     throw badListEntry(note, 'continues the entry before it', 'remove the white space at the start of its line');
   }
   // access(5): an address without its last octets is a network.
   return [{ sender: /^\d+(?:\.\d+){0,2}$/.test(key) ? `${key}.*` : key, note, list }];
+}
+
+/** Reads a line in which a cell, or a word in brackets, may name the list. */
+function sendersWithList(text: string): Found[] {
+  const isPasted = /<[^<>]*>\s*(?:[,;]|$)/.test(text) && !allowWords.test(spellingOf(text.split(/[,;\t|]/, 1)[0]!));
+  const people = isPasted ? peopleOf(text, (name) => !isDecisive(name)) : '';
+  if (typeof people !== 'string') return people.map(({ address }) => ({ sender: address }));
+
+  const found = sendersIn(text);
+  const { key, value } = keyAndValue(text.replace(/\s#.*/s, ''));
+  const cells = [key, value].flatMap((part) => part.split(/[,;\t|()[\]]/));
+  const words = (/[,;|]/.test(key) ? `${key} ${value}`.split(/[,;\t|]/) : cells).filter(isDecisive);
+  if (words.length === 0) return found;
+
+  const [list, ...others] = words.map(listOfAction);
+  if (list === undefined || others.some((other) => other !== list))
+    throw badListEntry(
+      words.join(', ').trim(),
+      'may change what the line means',
+      'write block or allow, or put a note after #',
+    );
+  return found.map((each) => ({ ...each, list }));
 }
 
 /** Reads several senders, or one with a note. */

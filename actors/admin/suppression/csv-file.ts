@@ -5,7 +5,6 @@
  * read causes a warning and does not cost the row.
  */
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
-import { nearest } from '../../../runtime/base/suggest.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
 import {
   type NewSuppression,
@@ -13,185 +12,152 @@ import {
   type SuppressionReason,
   suppressionReasons,
 } from '../../tracking/suppression/protocol.ts';
-import { bareAddress, unprotected } from '../csv-cells.ts';
-import { type CsvRow, csvRows } from '../csv-rows.ts';
+import { bareAddress } from '../csv-cells.ts';
+import { isBareAddress, personOf } from '../table/addresses.ts';
+import type { ColumnOptions, Meaning } from '../table/columns.ts';
+import { type Outcome, readTable, type Row, SkippedRows, type TableKind } from '../table/read-table.ts';
+import type { TableFile } from '../table/shapes.ts';
+import {
+  anyOf,
+  decisiveHeaders,
+  deleted,
+  inactiveValues,
+  isMarked,
+  mailHeaders,
+  otherMailHeaders,
+  primaryHeaders,
+  spellingOf,
+} from '../table/words.ts';
 import { parseCsvTime } from './csv-time.ts';
 
 export type ImportedEntry = Omit<NewSuppression, 'accountId'>;
 
-/** `sender` is '' if the row names none. */
-export type ImportedRow = { readonly lineNumber: number } & (
-  | { readonly entry: ImportedEntry; readonly sender: string }
-  | { readonly problem: string }
-);
+interface SenderEntry {
+  readonly entry: ImportedEntry;
+  /** '' if the row names none. */
+  readonly sender: string;
+}
 
-export interface ReadOptions {
+export type ImportedRow = { readonly lineNumber: number } & (SenderEntry | { readonly problem: string });
+
+interface ReadOptions extends ColumnOptions {
   /** The reason of rows that have none. */
   readonly reason: SuppressionReason;
-  readonly ignoredColumns: readonly string[];
-  warn(text: string): void;
 }
 
-const spellingOf = (name: string): string => name.toLowerCase().replace(/[\s_"'*:.-]/g, '');
+const reasonValues: Readonly<Record<SuppressionReason, string>> = {
+  bounce: 'bounce[sd]? hardbounced? invalid cleaned',
+  complaint: 'complaints? complained spam(complaint|report)? abuse',
+  unsubscribe: 'unsubscribe[sd]? unsub optout',
+  manual: 'manual(suppression)?',
+};
+const reasons = suppressionReasons.map((reason) => ({ reason, values: anyOf(reasonValues[reason]) }));
 
-function bySpelling<Name extends string>(table: Readonly<Record<Name, string>>): ReadonlyMap<string, Name> {
-  const names = Object.keys(table) as Name[];
-  return new Map(names.flatMap((name) => table[name].split(' ').map((spelling) => [spelling, name] as const)));
-}
-
-const columns = bySpelling({
-  address: 'address addresses email emails emailaddress emailaddresses mail mailaddress recipient',
-  reason: 'reason suppressionreason type',
-  sender: 'sender',
-  created: 'created createdat date time timestamp lastupdatetime',
-  mailId: 'mailid',
-  note: 'note notes comment description error',
-});
-type Column = typeof columns extends ReadonlyMap<string, infer Name> ? Name : never;
-
-const reasons = bySpelling<SuppressionReason>({
-  bounce: 'bounce bounces bounced hardbounce hardbounced invalid cleaned',
-  complaint: 'complaint complaints complained spam spamcomplaint spamreport abuse',
-  unsubscribe: 'unsubscribe unsubscribes unsubscribed unsub optout',
-  manual: 'manual manualsuppression',
-});
-
-const separators = [',', ';', '\t', '|'];
-const titleLinesMax = 20;
+const meanings = {
+  address: {
+    label: 'Address',
+    headers: [primaryHeaders, anyOf(mailHeaders, 'address(es)? emails emailaddresses recipient'), otherMailHeaders],
+  },
+  reason: {
+    label: 'Reason',
+    headers: [anyOf('(suppression)?reason type')],
+    vague: { headers: anyOf('.*status state event'), values: anyOf(...Object.values(reasonValues)) },
+  },
+  sender: { label: 'Sender', headers: [anyOf('sender')] },
+  created: { label: 'Date', headers: [anyOf('created(at)? date time(stamp)? lastupdatetime')], repeats: 'first' },
+  mailId: { label: 'Message id', headers: [anyOf('mailid')] },
+  note: { label: 'Note', headers: [anyOf('notes? comment description error')], repeats: 'first' },
+  deleted,
+} satisfies Record<string, Meaning>;
+type Column = keyof typeof meanings;
 
 const badLine = (number: number, problem: string, fix: string): OperationError =>
   refused('badSuppressions', { problem: `Line ${number} ${safeText(problem)}. Nothing was imported.`, fix: `${fix}.` });
 
-interface Layout {
-  readonly places: ReadonlyMap<Column, number>;
-  /** Null for a plain list. */
-  readonly header: CsvRow | null;
-  readonly rows: Iterable<CsvRow>;
-}
-
 /** @throws {OperationError} `badSuppressions` if the file as a whole cannot be read */
 export function* readSuppressions(
-  lines: readonly string[],
-  options: ReadOptions,
+  lines: Iterable<string>,
+  options: ReadOptions & { readonly warn: (text: string) => void },
 ): Generator<ImportedRow, void, undefined> {
-  const { places, header, rows } = layoutOf(lines, options);
-  const titles = header?.cells.map((cell) => cell?.trim() ?? '') ?? ['address'];
-  let badDates = 0;
-  for (const { lineNumber, cells: written } of rows) {
-    const cells = written.map((cell) => cell?.trim() ?? '');
-    if (isLayoutOnly(cells, titles)) continue;
-    if (cells.some((cell, at) => cell !== '' && !titles[at])) {
-      const fix =
-        header === null
-          ? 'write one address per line, or add a header row'
-          : 'put a value that contains the separator in quotes';
-      yield { lineNumber, problem: `It has a value in a column without a name; ${fix}.` };
-      continue;
-    }
-    const valueOf = (column: Column): string => unprotected(cells[places.get(column) ?? -1] ?? '');
-    const created = valueOf('created');
-    const createdAtMs = created === '' ? null : parseCsvTime(created);
-    if (created !== '' && createdAtMs === null && badDates++ === 0) {
-      options.warn(
-        `line ${lineNumber}: the date "${created}" is invalid or ambiguous; write it as 2026-03-01. Such rows get the time of the import.`,
-      );
-    }
-    yield rowOf(lineNumber, valueOf, createdAtMs, options);
+  const { rows, notes } = openSuppressions(lines, options, options.warn);
+  const skipped = new SkippedRows();
+  for (const row of rows) {
+    if ('entry' in row) yield { lineNumber: row.line, ...row.entry };
+    else if ('problem' in row) yield { lineNumber: row.line, problem: row.problem };
+    else skipped.add(row);
   }
-  if (badDates > 1) options.warn(`${badDates} rows have such a date.`);
+  for (const note of [...notes, ...skipped.notes()]) options.warn(note);
 }
 
-/** True for an empty row, a comment, the row count of an SQL client, a rule, or a repeated header. */
-function isLayoutOnly(cells: readonly string[], titles: readonly string[]): boolean {
-  const [first = ''] = cells;
-  // An address can begin with #.
-  if (/^(?:#\s|#[^@]*$|```|\(\d+ rows?\)$)/.test(first)) return true;
-  return cells.every((cell) => /^[-+=:]*$/.test(cell)) || cells.every((cell, at) => cell === (titles[at] ?? ''));
+/** @param warn receives the first date that cannot be read, which otherwise is in the notes */
+export function openSuppressions(
+  lines: Iterable<string>,
+  options: ReadOptions,
+  warn?: (text: string) => void,
+): TableFile<SenderEntry> {
+  const notes: string[] = [];
+  let badDates = 0;
+  const kind: TableKind<Column, SenderEntry> = {
+    badLine,
+    meanings,
+    keys: ['address'],
+    // Without its sender or its reason, an entry would stop more mail than was meant.
+    spellChecked: ['sender', 'reason'],
+    decisiveHeaders: anyOf(
+      decisiveHeaders,
+      '(group|list)(id|name)? scope from sender(address|email) active enabled (un)?subscribed',
+    ),
+    decisiveValues: anyOf(
+      inactiveValues,
+      reasonValues.unsubscribe,
+      '(re)?subscribed active delivered allow(ed)? whitelist(ed)? soft(bounced?)? transient temporary',
+    ),
+    isKey: isBareAddress,
+    isTable: () => true,
+    readRow(row) {
+      const created = row.value('created').slice(0, 100);
+      const createdAtMs = created === '' ? null : parseCsvTime(created);
+      if (created !== '' && createdAtMs === null && badDates++ === 0) {
+        const text = `${row.line}: the date "${created}" is invalid or ambiguous; write it as 2026-03-01. Such rows get the time of the import.`;
+        if (warn === undefined) notes.push(`Line ${text}`);
+        else warn(`line ${text}`);
+      }
+      return [entryOf(row, createdAtMs, options)];
+    },
+    finish: () => (badDates > 1 ? [...notes, `${badDates} rows have such a date.`] : notes),
+  };
+  return readTable(lines, kind, options);
 }
 
-function rowOf(
-  lineNumber: number,
-  valueOf: (column: Column) => string,
+function entryOf(
+  { value, values }: Row<Column>,
   createdAtMs: number | null,
   options: ReadOptions,
-): ImportedRow {
-  const [written, mailId, note] = [valueOf('address'), valueOf('mailId'), valueOf('note')];
-  const reason = valueOf('reason') === '' ? options.reason : reasons.get(spellingOf(valueOf('reason')));
-  if (written === '') return { lineNumber, problem: 'It has no address.' };
+): Outcome<SenderEntry> {
+  const written = value('address');
+  if (written === '') return { problem: 'It has no address.' };
+  if (values('deleted').some(isMarked)) return { skipped: 'It is marked as deleted.' };
+
+  const spelling = spellingOf(value('reason'));
+  const reason = value('reason') === '' ? options.reason : reasons.find((each) => each.values.test(spelling))?.reason;
   if (reason === undefined) {
-    const fix = `write ${suppressionReasons.join(', ')}, or skip the column with --ignore-columns`;
-    return { lineNumber, problem: `The reason "${valueOf('reason')}" is unknown; ${fix}.` };
+    const skip = options.isCommand ? 'skip the column with --ignore-columns' : 'ignore the column';
+    return {
+      problem: `The reason "${value('reason')}" is unknown; write ${suppressionReasons.join(', ')}, or ${skip}.`,
+    };
   }
+
   try {
     const entry: ImportedEntry = {
-      address: suppressedForm(bareAddress(written)),
+      address: suppressedForm(personOf(written).address),
       reason,
       ...(createdAtMs !== null && { createdAtMs }),
-      ...(mailId !== '' && { mailId: mailId.slice(0, 64) }),
-      ...(note !== '' && { note: note.slice(0, 300) }),
+      ...(value('mailId') !== '' && { mailId: value('mailId').slice(0, 64) }),
+      ...(value('note') !== '' && { note: value('note').slice(0, 300) }),
     };
-    return { lineNumber, entry, sender: bareAddress(valueOf('sender')).toLowerCase() };
+    return { entry: { entry, sender: bareAddress(value('sender')).toLowerCase() } };
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
-    return { lineNumber, problem: `"${written}": ${error.message}` };
+    return { problem: `"${written}": ${error.message}` };
   }
-}
-
-function layoutOf(lines: readonly string[], options: ReadOptions): Layout {
-  const top = lines.slice(0, titleLinesMax);
-  // The header is the row with the most known names. A title, or the `sep=;` of Excel, may precede it.
-  let best = { index: -1, separator: ',', known: 0 };
-  for (const [index, line] of top.entries()) {
-    for (const separator of separators) {
-      const names = line.split(separator).flatMap((cell) => columns.get(spellingOf(cell)) ?? []);
-      if (names.includes('address') && names.length > best.known && !line.includes('@'))
-        best = { index, separator, known: names.length };
-    }
-  }
-  if (best.index === -1) return plainList(lines);
-  const above = top.slice(0, best.index).findIndex((line) => line.includes('@'));
-  if (above >= 0) options.warn(`line ${above + 1} is above the header and is not imported.`);
-  const rows = csvRows(lines, best.index, best.separator, badLine);
-  const header = rows.next().value as CsvRow;
-  return { places: placesOf(header, options), header, rows };
-}
-
-function plainList(lines: readonly string[]): Layout {
-  const first = lines.findIndex((line) => line.includes('@') && !/^#\s/.test(line));
-  const sample = lines[first] ?? '';
-  const separator = separators.find((each) => sample.replace(/"[^"]*"/g, '').includes(each)) ?? ',';
-  const [row] = csvRows([sample], 0, separator, (_, problem, fix) => badLine(first + 1, problem, fix));
-  if (row?.cells.slice(1).some((cell) => cell?.trim())) {
-    throw badLine(
-      first + 1,
-      'has several columns, but no header row names the address column',
-      'add a first line such as address,reason',
-    );
-  }
-  return { places: new Map([['address', 0]]), header: null, rows: csvRows(lines, 0, separator, badLine) };
-}
-
-function placesOf({ cells, lineNumber }: CsvRow, options: ReadOptions): ReadonlyMap<Column, number> {
-  const places = new Map<Column, number>();
-  const ignored = new Set(options.ignoredColumns.map(spellingOf));
-  const unused: string[] = [];
-  for (const [at, cell] of cells.entries()) {
-    const title = cell?.trim() ?? '';
-    const spelling = spellingOf(title);
-    if (spelling === '' || ignored.has(spelling)) continue;
-    const column = columns.get(spelling);
-    // Without its sender or its reason, an entry would stop more mail than was meant.
-    const similar = column === undefined && spelling !== 'gender' ? nearest(spelling, ['sender', 'reason']) : null;
-    if (similar !== null)
-      throw badLine(
-        lineNumber,
-        `has the unknown column "${title}"`,
-        `write "${similar}", or name it in --ignore-columns`,
-      );
-    if (column !== undefined && !places.has(column)) places.set(column, at);
-    else if (column === undefined || column === 'created' || column === 'note') unused.push(title);
-    else throw badLine(lineNumber, `has two columns for "${column}"`, 'remove one, or name it in --ignore-columns');
-  }
-  if (unused.length > 0) options.warn(`these columns are not imported: ${unused.join(', ')}.`);
-  return places;
 }

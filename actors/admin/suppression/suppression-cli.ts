@@ -7,6 +7,7 @@ import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/unit
 import { type SuppressionReason, suppressionReasons } from '../../tracking/suppression/protocol.ts';
 import { parseTimeOption } from '../time-option.ts';
 import { csvLine } from '../csv-cells.ts';
+import { columnFlags } from '../imported-text.ts';
 import {
   globalSender,
   type ListedSuppression,
@@ -119,7 +120,7 @@ export const suppressionCli: readonly CliRow[] = [
     options: [
       senderOption('put all rows on the list of this account, or on global'),
       { flags: '--reason <reason>', summary: `reason of the rows that have none: ${reasonNames}; default: manual` },
-      { flags: '--ignore-columns <names>', summary: 'CSV columns to skip, separated by commas' },
+      ...columnFlags,
       { flags: '--encoding <name>', summary: 'encoding of a file that is not UTF-8 or UTF-16, e.g. windows-1252' },
       progressOption,
     ],

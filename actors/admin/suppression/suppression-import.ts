@@ -6,7 +6,7 @@ import { sourceName } from '../../../runtime/cli/lines.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, safeText } from '../../../runtime/cli/units.ts';
 import type { SuppressionReason } from '../../tracking/suppression/protocol.ts';
-import { readImportedLines } from '../imported-text.ts';
+import { columnOptionsOf, readImportedLines } from '../imported-text.ts';
 import { type ImportedEntry, type ImportedRow, readSuppressions } from './csv-file.ts';
 import { entriesPerCallMax, globalSender, suppressionAdd } from './suppression-admin.ts';
 
@@ -24,12 +24,12 @@ const charactersPerCallMax = 1_000_000;
 
 export async function importSuppressions(cli: Cli, input: Input, { sender, reason }: ImportOptions): Promise<void> {
   const lines = await readImportedLines(cli, input);
-  const ignoredColumns = input.option('ignore-columns')?.split(',') ?? [];
+  const options = { ...columnOptionsOf(cli, input), reason };
   const senderOf = (row: ValidRow): string => sender ?? (row.sender || globalSender);
   const warn = (text: string): void => cli.note(safeText(`warning: ${text}`));
   const senders = new Set<string>();
   let [valid, failed] = [0, 0];
-  for (const row of readSuppressions(lines, { reason, ignoredColumns, warn })) {
+  for (const row of readSuppressions(lines, { ...options, warn })) {
     if ('entry' in row) {
       valid++;
       senders.add(senderOf(row));
@@ -45,7 +45,7 @@ export async function importSuppressions(cli: Cli, input: Input, { sender, reaso
   for (const each of senders) await cli.node.call(suppressionAdd, { sender: each, entries: [] });
 
   // The file is parsed again, which needs less memory than keeping a million entries.
-  const rows = readSuppressions(lines, { reason, ignoredColumns, warn: () => undefined });
+  const rows = readSuppressions(lines, { ...options, warn: () => undefined });
   const progress = startProgress(cli.io, cli.clock, 'addresses', input.flag('progress'));
   const total = { added: 0, existed: 0, failed };
   try {

@@ -1,11 +1,32 @@
 /**
- * Reads accounts from CSV with a header row, as spreadsheets and SQL clients save it.
+ * Reads accounts from a table, as spreadsheets, SQL clients, Google Workspace, Microsoft 365 and Exchange save it.
  *
- * Every column is used, reported as ignored, or rejected by name. A value that may be a hash is never taken for a plain password.
+ * Only people with a mailbox become accounts. A value that may be a hash is never taken for a plain password.
  */
-import { nearest } from '../../../../runtime/base/suggest.ts';
-import { type CsvRow, csvRows, isLayoutRow, truthOf } from '../../csv-rows.ts';
+import { problemOf, refused } from '../../../../runtime/base/errors.ts';
+import { truthOf } from '../../csv-rows.ts';
+import { isBareAddress, personOf } from '../../table/addresses.ts';
+import type { ColumnOptions, Meaning } from '../../table/columns.ts';
+import { hasHeader, type Outcome, readTable, type Row, SkippedRows, type TableKind } from '../../table/read-table.ts';
+import type { TableFile } from '../../table/shapes.ts';
 import {
+  anyOf,
+  blockedSignInHeaders,
+  decisiveHeaders,
+  deleted,
+  firstName,
+  inactiveValues,
+  isMarked,
+  lastName,
+  mailHeaders,
+  otherMailHeaders,
+  primaryHeaders,
+  proxyHeaders,
+  spellingOf,
+  typeHeaders,
+} from '../../table/words.ts';
+import {
+  BadAccountLine,
   badLine,
   checkedText,
   type Entry,
@@ -13,127 +34,195 @@ import {
   qualified,
   quotaOf,
   type ReadOptions,
-  spellingOf,
   warnIfNoPassword,
 } from './entry.ts';
 import { entryWithPassword, namesScheme } from './password-field.ts';
 
-/** The spellings of each column (`spellingOf`). `user` stands in for `address` where that is missing. */
-const spellings = {
-  address: ['address', 'email', 'emailaddress', 'mail', 'mailaddress'],
-  user: ['user', 'username', 'login', 'localpart'],
-  domain: ['domain'],
-  password: ['password', 'passwd', 'pass'],
-  passwordHash: ['passwordhash', 'hash', 'crypt'],
-  name: ['name', 'displayname', 'fullname', 'realname'],
-  quota: ['quota', 'quotabytes'],
-  enabled: ['enabled', 'active'],
-  kind: ['kind'],
-  authsource: ['authsource'],
-} as const;
-type Column = keyof typeof spellings;
+type TableOptions = ColumnOptions & Pick<ReadOptions, 'domain' | 'defaultScheme'>;
 
-const columnsBySpelling: ReadonlyMap<string, Column> = new Map(
-  Object.entries(spellings).flatMap(([column, names]) => names.map((name) => [name, column as Column] as const)),
-);
-/** Columns of common mail databases that have no meaning here. */
-const bookkeeping =
-  /^(id|[ug]id|userid|domainid|home(dir)?|maildir|(created|modified|updated)(at)?|description|mailboxpathprefix|(custom)?attributes|multiplebookings)$/;
-const separators = [',', ';', '\t', '|'];
-const titleLinesMax = 20;
+const personValues = 'user member person regular (remote)?(user|linked|legacy)mailbox';
+const guestReason = 'It is a guest or a contact, whose mailbox is elsewhere.';
+const otherTypes = [
+  { values: 'guest (guest)?mailuser (mail)?contact', reason: guestReason },
+  {
+    values: '(remote)?shared(mailbox)?',
+    reason: 'It is a shared mailbox. Create it as one, and give its users access.',
+  },
+  {
+    values: '(remote)?(room|equipment|scheduling)(mailbox)? resource location thing',
+    reason: 'It is a calendar resource.',
+  },
+  {
+    values: '(mail.*|.*distribution|security)?group (group|team)mailbox roomlist alias',
+    reason: 'It is a group or an alias.',
+  },
+  {
+    values: '(discovery|arbitration|auditlog|monitoring|system)mailbox publicfolder(mailbox)?',
+    reason: 'It is a system mailbox.',
+  },
+].map((type) => ({ ...type, pattern: anyOf(type.values) }));
+const otherTypeValues = otherTypes.map(({ values }) => values);
+const personTypes = anyOf(personValues);
+const enabledStates = anyOf('active enabled allowed');
+const disabledStates = anyOf('suspended.* archived disabled deactivated inactive blocked locked');
 
-export interface CsvHeader {
-  readonly index: number;
-  readonly separator: string;
+/** `user` stands in for `address` where that is missing. */
+const meanings = {
+  address: {
+    label: 'Address',
+    headers: [primaryHeaders, anyOf(mailHeaders, 'address'), otherMailHeaders, proxyHeaders],
+  },
+  user: {
+    label: 'User name',
+    headers: [anyOf('userprincipalname upn'), anyOf('user(name)? login'), anyOf('localpart')],
+  },
+  domain: { label: 'Domain', headers: [anyOf('domain')] },
+  password: { label: 'Password', headers: [anyOf('(initial)?password passwd pass')] },
+  passwordHash: { label: 'Password hash', headers: [anyOf('passwordhash hash crypt')] },
+  name: { label: 'Name', headers: [anyOf('displayname anzeigename'), anyOf('(full|real|namefull)?name')] },
+  firstName,
+  lastName,
+  quota: { label: 'Quota', headers: [anyOf('quota(bytes)?')] },
+  enabled: {
+    label: 'Status, or enabled (yes or no)',
+    headers: [anyOf('(is|account)?(enabled|active) (new|account|user|signin)?status')],
+    repeats: 'all',
+  },
+  disabled: {
+    label: 'Sign-in is blocked (yes or no)',
+    headers: [anyOf(blockedSignInHeaders, '(is)?(disabled|suspended|archived|locked|blocked)')],
+    repeats: 'all',
+  },
+  kind: {
+    label: 'Type of mailbox',
+    headers: [anyOf('kind', typeHeaders)],
+    vague: { headers: anyOf('type'), values: anyOf(personValues, ...otherTypeValues) },
+    repeats: 'all',
+  },
+  impersonal: {
+    label: 'Shared, resource or guest (yes or no)',
+    headers: [anyOf('(is)?(shared|resource|guest(user)?)')],
+    repeats: 'all',
+  },
+  deleted,
+  authsource: { label: 'Identity provider of mailcow', headers: [anyOf('authsource')] },
+} satisfies Record<string, Meaning>;
+type Column = keyof typeof meanings;
+
+function kindOf<Result>(read: (row: Row<Column>) => Outcome<Result>): TableKind<Column, Result> {
+  let hasAliases = false;
+  return {
+    badLine,
+    meanings,
+    keys: ['address', 'user'],
+    spellChecked: ['password', 'passwordHash', 'domain', 'name', 'quota', 'enabled'],
+    decisiveHeaders: anyOf(
+      decisiveHeaders,
+      '.*(passw|pwd|kennwort|motdepasse|contrasena|hash).* pw secret quota.* domainname newprimaryemail forward.*',
+    ),
+    decisiveValues: anyOf(inactiveValues, ...otherTypeValues, 'blocked locked'),
+    isKey: isBareAddress,
+    isTable: () => true,
+    readRow(row) {
+      hasAliases ||= row.value('address').includes('smtp:');
+      return [read(row)];
+    },
+    finish: () =>
+      hasAliases ? ['Only the primary address of each account is imported. Add the others as aliases.'] : [],
+  };
 }
 
-/** Finds the first row that names the address column. A title, or the `sep=;` of Excel, may precede it. */
-export function findCsvHeader(lines: readonly string[]): CsvHeader | null {
-  const found = lines.slice(0, titleLinesMax).flatMap((line, index) =>
-    separators.flatMap((separator) => {
-      const columns = line.split(separator).map((cell) => columnsBySpelling.get(spellingOf(cell.replaceAll('"', ''))));
-      return columns.includes('address') || columns.includes('user') ? [{ index, separator }] : [];
-    }),
+export const hasCsvHeader = (lines: readonly string[], options: TableOptions): boolean =>
+  hasHeader(
+    lines,
+    kindOf((row) => outcomeOf(row, options)),
+    options,
   );
-  return found[0] ?? null;
+
+/** Reports each bad row, and continues. Repeated addresses are left to the caller. */
+export function openAccounts(lines: Iterable<string>, options: TableOptions): TableFile<ImportedAccount> {
+  const kind = kindOf<ImportedAccount>((row) => {
+    try {
+      const outcome = outcomeOf(row, options);
+      if (!('entry' in outcome)) return outcome;
+      const { account, refusal } = outcome.entry;
+      return refusal ? { problem: `${problemOf(refusal.data)} Leave the password empty.` } : { entry: account };
+    } catch (error) {
+      if (error instanceof BadAccountLine) return { problem: error.rowProblem };
+      throw error;
+    }
+  });
+  return readTable(lines, kind, options);
 }
 
-/** @throws {OperationError} `badAccounts` */
-export function* readCsvFile(lines: readonly string[], options: ReadOptions): Generator<Entry, void, undefined> {
-  const found = findCsvHeader(lines);
-  if (found === null) {
-    throw badLine(1, 'is not a CSV header with an address column', 'add a first line such as address,password,name');
-  }
-  const above = lines.slice(0, found.index).findIndex((line) => line.includes('@'));
-  if (above >= 0) options.warn(`line ${above + 1} is above the header and is not imported.`);
-  const [header, ...rows] = [...csvRows(lines, found.index, found.separator, badLine)] as [CsvRow, ...CsvRow[]];
-  const places = placesOf(header, options);
-  // In "a, b, c" the spaces belong to the layout. Elsewhere they may be part of a password.
-  const isPadded = header.cells.some((cell) => cell !== null && cell.trim() !== '' && cell !== cell.trim());
-  for (const { lineNumber, cells } of rows) {
-    const filled = cells.flatMap((cell, i) => (cell === null || cell.trim() === '' ? [] : [i]));
-    if (isLayoutRow({ lineNumber, cells }) || cells.join() === header.cells.join()) continue;
-    if (filled.some((i) => (header.cells[i] ?? '').trim() === '')) {
-      const fix = 'name the column in the header, or put a value that contains the separator in quotes';
-      throw badLine(lineNumber, 'has a value in a column without a name', fix);
-    }
-    const valueOf = (column: Column): string => {
-      const cell = cells[places.get(column) ?? -1] ?? '';
-      return column === 'password' && !isPadded && cell.trim() !== '' ? cell : cell.trim();
-    };
-    if (isResource(valueOf('kind'), lineNumber)) {
-      options.warn(`line ${lineNumber} is a calendar resource and is not imported.`);
-      continue;
-    }
-    const entry = entryOf(valueOf, lineNumber, options);
+/** Stops at the first bad row. @throws {OperationError} `badAccounts` */
+export function* readCsvFile(lines: Iterable<string>, options: ReadOptions): Generator<Entry, void, undefined> {
+  const kind = kindOf<Entry>((row) => {
+    const outcome = outcomeOf(row, options);
+    if (!('entry' in outcome)) return outcome;
+    if (row.value('quota') !== '') options.onQuota(row.value('quota'), row.line);
     // This also points out a row that is no account, such as "Total".
-    if (places.has('password') || places.has('passwordHash')) warnIfNoPassword(entry, options);
-    yield entry;
+    if ((row.header('password') ?? row.header('passwordHash')) !== null) warnIfNoPassword(outcome.entry, options);
+    return outcome;
+  });
+
+  const { rows, notes } = readTable(lines, kind, options);
+  const skipped = new SkippedRows();
+  for (const row of rows) {
+    if ('entry' in row) yield row.entry;
+    else if ('skipped' in row) skipped.add(row);
+    else throw refused('badAccounts', `Line ${row.line} is invalid. ${row.problem} No account was created.`);
   }
+  for (const note of [...notes, ...skipped.notes()]) options.warn(note);
 }
 
-function placesOf({ cells, lineNumber }: CsvRow, options: ReadOptions): ReadonlyMap<Column, number> {
-  const places = new Map<Column, number>();
-  const ignored = new Set(options.ignoredColumns.map(spellingOf));
-  const unused: string[] = [];
-  const unknown: string[] = [];
-  for (const [i, cell] of cells.entries()) {
-    const title = (cell ?? '').trim();
-    const spelling = spellingOf(title);
-    if (spelling === '' || ignored.has(spelling)) continue;
-    const column = columnsBySpelling.get(spelling);
-    if (column === undefined) (bookkeeping.test(spelling) ? unused : unknown).push(title);
-    else if (!places.has(column)) places.set(column, i);
-    // PostfixAdmin has both username and local_part.
-    else if (spelling === 'localpart') unused.push(title);
-    else throw badLine(lineNumber, `has two columns for "${column}"`, 'remove one, or name it in --ignore-columns');
+function outcomeOf(row: Row<Column>, options: TableOptions): Outcome<Entry> {
+  const { value, values, line } = row;
+  if ((value('address') || value('user')).startsWith('#')) return { skipped: 'It is a comment.' };
+  if (values('deleted').some(isMarked) || values('enabled').some((state) => /^deleted$/i.test(state)))
+    return { skipped: 'It is marked as deleted.' };
+  if (/#EXT#@/i.test(value('user') + value('address'))) return { skipped: guestReason };
+
+  for (const type of values('kind')) {
+    const spelling = spellingOf(type);
+    const other = otherTypes.find(({ pattern }) => pattern.test(spelling));
+    if (other !== undefined) return { skipped: other.reason };
+    if (!personTypes.test(spelling))
+      throw badLine(
+        line,
+        `has the unknown type "${type}"`,
+        'write user, or skip the column with --ignore-columns',
+        'write user, or ignore the column',
+      );
   }
-  const [first] = unknown;
-  if (first !== undefined) {
-    const similar = nearest(first, Object.keys(spellings));
-    const rename = similar === null ? `use the names ${Object.keys(spellings).join(', ')}` : `write "${similar}"`;
-    const problem = `has the unknown column${unknown.length > 1 ? 's' : ''} "${unknown.join('", "')}"`;
-    throw badLine(lineNumber, problem, `${rename}, or skip columns with --ignore-columns NAME,NAME`);
-  }
-  const user = places.has('address') ? cells[places.get('user') ?? -1] : null;
-  if (typeof user === 'string') unused.push(user.trim());
-  if (unused.length > 0) options.warn(`these columns are not imported: ${unused.join(', ')}.`);
-  if (!places.has('address')) places.set('address', places.get('user') ?? -1);
-  return places;
+  if (values('impersonal').some(isMarked)) return { skipped: 'It is a shared mailbox, a resource or a guest.' };
+  return { entry: entryOf(row, options) };
 }
 
-function entryOf(valueOf: (column: Column) => string, number: number, options: ReadOptions): Entry {
-  const address = qualified(valueOf('address'), valueOf('domain') || options.domain, number);
-  const account: ImportedAccount = { address, passwordHash: null };
-  if (valueOf('name') !== '') account.displayName = checkedText('name', valueOf('name'), number);
-  if (valueOf('quota') !== '') {
-    account.quotaBytes = quotaOf(valueOf('quota'), number);
-    options.onQuota(valueOf('quota'), number);
-  }
-  if (!isEnabled(valueOf('enabled'), number)) account.enabled = false;
+function entryOf(row: Row<Column>, options: TableOptions): Entry {
+  const { value, line: number } = row;
+  const user = row.header('address') === null || value('user').includes('@') ? value('user') : '';
+  const person = personOf(value('address') || user);
+  const account: ImportedAccount = {
+    address: qualified(person.address, value('domain') || options.domain, number),
+    passwordHash: null,
+  };
+
+  const name = value('name') || `${value('firstName')} ${value('lastName')}`.trim() || person.name;
+  if (name !== '') account.displayName = checkedText('name', name, number);
+  if (value('quota') !== '') account.quotaBytes = quotaOf(value('quota'), number);
+  if (!row.values('enabled').every((text) => isEnabled(text, number)) || row.values('disabled').some(isMarked))
+    account.enabled = false;
+
   // mailcow does not accept the stored password of a user who has an identity provider.
-  if (hasIdentityProvider(valueOf('authsource'), number)) return { lineNumber: number, account };
-  const [password, hash] = [valueOf('password'), valueOf('passwordHash')];
+  if (hasIdentityProvider(value('authsource'), number)) return { lineNumber: number, account };
+
+  // Google exports **** in place of each password.
+  const password =
+    value('password') === '' || (value('password') === '****' && options.defaultScheme === null)
+      ? ''
+      : row.exact('password');
+  const hash = value('passwordHash');
   if (password !== '' && hash !== '') throw badLine(number, 'has both a password and a hash', 'remove one of them');
   if (password === '') return entryWithPassword(number, account, hash, options.defaultScheme ?? 'CRYPT');
   if (options.defaultScheme !== null || namesScheme(password.trim())) {
@@ -146,18 +235,22 @@ function entryOf(valueOf: (column: Column) => string, number: number, options: R
 function requirePlain(password: string, number: number): void {
   if (/^([\da-f]{32,}|[+/\da-z]{27,}={0,2}|[!*]+|\*LK\*)$/i.test(password)) {
     const fix = 'name the scheme with --default-scheme, such as SSHA512, CRYPT or PLAIN';
-    throw badLine(number, 'has a password that may be a hash or a lock mark', fix);
+    throw badLine(
+      number,
+      'has a password that may be a hash or a lock mark',
+      fix,
+      'put its scheme in front, such as {SHA} or {PLAIN}',
+    );
   }
   if (/^(\d[.,]\d+E\+\d\d|#NAME\?)$/.test(password)) {
     const fix = 'format the column as text and enter it again; if it is correct, use --default-scheme PLAIN';
-    throw badLine(number, 'has a password that a spreadsheet turned into a number or a formula', fix);
+    throw badLine(
+      number,
+      'has a password that a spreadsheet turned into a number or a formula',
+      fix,
+      'format the column as text and enter it again',
+    );
   }
-}
-
-/** mailcow keeps rooms and equipment in its table of mailboxes. */
-function isResource(kind: string, number: number): boolean {
-  if (/^(|location|thing|group)$/i.test(kind)) return kind !== '';
-  throw badLine(number, `has "${kind}" in the column "kind"`, 'skip the column with --ignore-columns kind');
 }
 
 function hasIdentityProvider(source: string, number: number): boolean {
@@ -167,8 +260,11 @@ function hasIdentityProvider(source: string, number: number): boolean {
 }
 
 function isEnabled(text: string, number: number): boolean {
+  if (enabledStates.test(spellingOf(text))) return true;
+  if (disabledStates.test(spellingOf(text))) return false;
+
   // In mailcow, 2 receives mail but cannot log in.
-  const truth = Number(text) === 2 ? false : truthOf(text || '1');
+  const truth = Number(text) === 2 ? false : truthOf(text);
   if (truth !== null) return truth;
-  throw badLine(number, `has "${text}" in the column "enabled"`, 'write 1 or 0');
+  throw badLine(number, `has "${text}" as its status`, 'write 1 or 0');
 }

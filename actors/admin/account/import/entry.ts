@@ -1,7 +1,8 @@
 /** What the readers of `ringpost account import` have in common. An error never shows a password. */
-import { type OperationError, refused } from '../../../../runtime/base/errors.ts';
+import { OperationError, refused } from '../../../../runtime/base/errors.ts';
 import { parseSize } from '../../../../runtime/base/sizes.ts';
 import { safeText } from '../../../../runtime/cli/units.ts';
+import type { ColumnOptions } from '../../table/columns.ts';
 
 export interface ImportedAccount {
   address: string;
@@ -20,13 +21,11 @@ export interface Entry {
   readonly refusal?: OperationError;
 }
 
-export interface ReadOptions {
+export interface ReadOptions extends ColumnOptions {
   /** The domain of user names that have none. */
   readonly domain: string | null;
   /** The scheme of passwords without a `{SCHEME}` prefix. Null leaves it to the format. */
   readonly defaultScheme: string | null;
-  /** CSV columns that are not imported. */
-  readonly ignoredColumns: readonly string[];
   /** The lines of /etc/shadow, and of docker-mailserver's dovecot-quotas.cf. They complete a passwd file. */
   readonly shadow: readonly string[] | null;
   readonly quotas: readonly string[] | null;
@@ -39,8 +38,24 @@ export interface ReadOptions {
 const charactersMax = { address: 1_024, password: 1_024, passwordHash: 1_024, name: 200 } as const;
 export type TextField = keyof typeof charactersMax;
 
-export const badLine = (number: number, problem: string, fix: string): OperationError =>
-  refused('badAccounts', { problem: `Line ${number} ${safeText(problem)}. No account was created.`, fix: `${fix}.` });
+export class BadAccountLine extends OperationError {
+  /** The message for a preview, which shows it beside the row. */
+  readonly rowProblem: string;
+
+  constructor(number: number, problem: string, fix: string, rowFix: string) {
+    super(
+      refused('badAccounts', {
+        problem: `Line ${number} ${safeText(problem)}. No account was created.`,
+        fix: `${fix}.`,
+      }).data,
+    );
+    this.rowProblem = `It ${safeText(problem)}; ${rowFix}.`;
+  }
+}
+
+/** @param rowFix replaces a fix that names a flag */
+export const badLine = (number: number, problem: string, fix: string, rowFix: string = fix): OperationError =>
+  new BadAccountLine(number, problem, fix, rowFix);
 
 /** The spelling of a field name without case and separators. */
 export const spellingOf = (name: string): string => name.toLowerCase().replace(/[\s_-]/g, '');
@@ -66,7 +81,13 @@ export function qualified(user: string, domain: string | null, number: number): 
   const name = checkedText('address', user, number);
   if (name === '') throw badLine(number, 'has no address', 'add the address or remove the line');
   if (name.includes('@')) return name;
-  if (domain === null) throw badLine(number, 'has a user name without a domain', 'name the domain with --domain');
+  if (domain === null)
+    throw badLine(
+      number,
+      'has a user name without a domain',
+      'name the domain with --domain',
+      'write the complete address',
+    );
   return `${name}@${domain}`;
 }
 

@@ -5,7 +5,7 @@ import { exportHeader, exportLine, readMemberFile } from '../../../../actors/adm
 import { memberStatuses } from '../../../../actors/admin/group/shapes.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 
-const read = (text: string) => readMemberFile(text.split(/\r?\n/));
+const read = (text: string) => readMemberFile(text.split(/\r?\n/), { group: 'team@x.test' });
 const seeded = { seed: 55, numRuns: 300 };
 
 void test('reads the forms that spreadsheets, mail clients and list managers write', () => {
