@@ -23,17 +23,23 @@ interface BodyPart {
 /** The charsets in which ASCII cannot be appended as it is. */
 const wideCharset = /utf-?(?:7|16|32)|ucs|unicode|hz/i;
 
-/** @param footer plain text */
-export function withFooter(bytes: Uint8Array, footer: string): Uint8Array {
-  const lines = footer
+const linesOf = (footer: string): string[] =>
+  footer
     .trimEnd()
     .split(/\r\n|[\r\n]/)
     .map((line) => line.trimEnd());
+
+/**
+ * @param footer plain text
+ * @param html trusted markup for the HTML parts
+ */
+export function withFooter(bytes: Uint8Array, footer: string, html = footerMarkup(footer)): Uint8Array {
+  const lines = linesOf(footer);
   const { root } = structureOf(bytes);
   const pieces: Uint8Array[] = [];
   let at = 0;
   for (const body of bodyParts(root, [])) {
-    const edited = editedPart(bytes, body, lines);
+    const edited = editedPart(bytes, body, lines, html);
     if (edited === null) continue;
     pieces.push(bytes.subarray(at, body.part.headerFrom), edited);
     at = body.part.contentTo;
@@ -66,14 +72,19 @@ function bodyParts(part: Part, boundaries: readonly string[]): BodyPart[] {
 }
 
 /** Returns the part with its header, or null if it must stay as it is. */
-function editedPart(bytes: Uint8Array, { part, boundaries }: BodyPart, lines: readonly string[]): Buffer | null {
+function editedPart(
+  bytes: Uint8Array,
+  { part, boundaries }: BodyPart,
+  lines: readonly string[],
+  html: string,
+): Buffer | null {
   const charset = parameterOf(part.parameters, 'charset');
   const content = decodedContent(bytes, part);
   if (content === null) return null;
   const text = documentText(content, charset, part.subtype === 'html');
   if (/^-----BEGIN PGP (?:SIGNED )?MESSAGE-----/m.test(text)) return null;
   const isHtml = part.subtype === 'html';
-  const addition = isHtml ? htmlFooter(lines) : textFooter(lines, part);
+  const addition = isHtml ? htmlFooter(html) : textFooter(lines, part);
   const append = (body: string): string => (isHtml ? beforeBodyEnd(body, addition) : endedLine(body) + addition);
   const isRecoded = wideCharset.test(charset ?? '') || /[^\0-\x7f]/.test(addition);
   // An unknown charset is assumed to extend ASCII, unless the text has the controls of one that does not.
@@ -120,11 +131,16 @@ function textFooter(lines: readonly string[], { parameters }: Part): string {
   return ['', '-- ', ...stuffed, ''].join('\r\n');
 }
 
-/** Character references keep it in ASCII, so it fits the charset of the document. */
-function htmlFooter(lines: readonly string[]): string {
-  const escaped = lines.map((line) => line.replace(/[&<>"]|[^ -~]/gu, (character) => `&#${character.codePointAt(0)};`));
-  return `<div><hr>${escaped.join('<br>\r\n')}</div>\r\n`;
+const referenceTo = (character: string): string => `&#${character.codePointAt(0)};`;
+
+/** Returns the HTML that shows a plain footer. */
+export function footerMarkup(footer: string): string {
+  const escaped = linesOf(footer).map((line) => line.replace(/[&<>"]/g, referenceTo));
+  return `<div><hr>${escaped.join('<br>\n')}</div>`;
 }
+
+/** Character references keep it in ASCII, so it fits the charset of the document. */
+const htmlFooter = (html: string): string => `${html}\n`.replace(/[^\n -~]/gu, referenceTo).replaceAll('\n', '\r\n');
 
 function beforeBodyEnd(html: string, addition: string): string {
   const lastEnd = (pattern: RegExp): number | undefined => pattern.exec(html)?.[0].length;

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { bufferOf } from './charsets.ts';
 import { withSubjectTag } from './edit-header.ts';
-import { withFooter } from './footer.ts';
+import { footerMarkup, withFooter } from './footer.ts';
 import { headerFacts } from './header-facts.ts';
 import { headerFields } from './header-fields.ts';
 import { foldedFieldOf, formatText } from './header-writer.ts';
@@ -12,19 +12,24 @@ import { base64Lines, quotedPrintable, toEncodedWords } from './transfer-encodin
 export type RuleEdit =
   | { readonly kind: 'addHeader'; readonly name: string; readonly value: string }
   | { readonly kind: 'tagSubject'; readonly tag: string }
-  | { readonly kind: 'footer'; readonly text: string };
+  | { readonly kind: 'footer'; readonly text: string; readonly html?: string | undefined };
 
 /** Returns `bytes` itself if nothing changes, and otherwise a buffer that can be transferred to another thread. */
 export function withRuleEdits(bytes: Uint8Array<ArrayBuffer>, edits: readonly RuleEdit[]): Uint8Array<ArrayBuffer> {
-  const footers = new Set<string>();
+  const footers = new Map<string, string>();
   const fields = new Set<string>();
   let edited: Uint8Array = bytes;
   for (const edit of edits) {
-    if (edit.kind === 'footer') footers.add(edit.text.trimEnd());
+    if (edit.kind === 'footer')
+      footers.set(edit.text.trimEnd(), edit.html === undefined ? footerMarkup(edit.text) : `<div>${edit.html}</div>`);
     else if (edit.kind === 'addHeader') fields.add(textField(edit.name, edit.value));
     else edited = withSubjectTag(edited, edit.tag.replace(/^\[(.*)\]$/s, '$1'));
   }
-  if (footers.size > 0) edited = withFooter(edited, [...footers].join('\n\n'));
+  if (footers.size > 0) {
+    const hasHtml = edits.some((edit) => edit.kind === 'footer' && edit.html !== undefined);
+    const html = hasHtml ? [...footers.values()].join('<br>\n') : undefined;
+    edited = withFooter(edited, [...footers.keys()].join('\n\n'), html);
+  }
   // At the top, because a reader of one field takes the first, and the sender may have written one with the same name.
   if (fields.size > 0) edited = Buffer.concat([Buffer.from([...fields].join('')), edited]);
   return edited === bytes ? bytes : new Uint8Array(edited);

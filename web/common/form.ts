@@ -1,6 +1,6 @@
 /** Forms and labelled fields. The caller holds the values. */
 import { type ComponentChildren, h, type VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from './icons.ts';
 import { ErrorNotice } from './states.ts';
 import { useAction } from './use-load.ts';
@@ -21,10 +21,16 @@ export function Form({ onSubmit, submitLabel, isDanger, actions, children }: For
     event.preventDefault();
     run(onSubmit);
   };
+  // The buttons of a long dialog are in view even while the end of its form is not.
+  const form = useRef<HTMLFormElement>(null);
+  useEffect(() => {
+    if (error !== null) form.current?.lastElementChild?.previousElementSibling?.scrollIntoView({ block: 'nearest' });
+  }, [error]);
+
   const kind = isDanger ? 'danger solid' : 'primary';
   return h(
     'form',
-    { class: 'form', onSubmit: submit },
+    { ref: form, class: 'form', onSubmit: submit },
     children,
     h(ErrorNotice, { error }),
     h(

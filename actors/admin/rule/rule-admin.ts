@@ -36,7 +36,7 @@ import { ruleImpacts } from './rule-impacts.ts';
 import { type ReachFacts, reachFacts } from './rule-reach.ts';
 import { hasTarget, namesAccounts, namesGroups } from './rule-references.ts';
 import { checkPatterns, checkRule, invalidRule, ruleName, ruleParts } from './rule-shape.ts';
-import { addressWarnings, reachWarnings, warningsOf } from './rule-warnings.ts';
+import { addressWarnings, footerWarnings, reachWarnings, warningsOf } from './rule-warnings.ts';
 import { describeAction, describeCondition } from './rule-words.ts';
 
 export interface ShownRule extends Rule {
@@ -62,6 +62,7 @@ type Change = (rules: readonly Rule[], revision: number) => readonly Rule[] | Pr
 export const rulesSince = '0.2.0';
 const accountConditionsSince = '0.3.0';
 const zippedNamesSince = '0.3.0';
+const htmlFootersSince = '0.3.0';
 const attemptsMax = 5;
 /** A page ends with the scope that reaches it. */
 const pageRules = 500;
@@ -155,9 +156,12 @@ async function resolved(context: AdminContext, rule: Rule, old?: Rule): Promise<
     const groups = await Promise.all(condition.values.map((text) => requireGroup(context, text)));
     return { ...condition, values: groups.map(({ address }) => address) };
   });
-  const actions = rule.actions.map(async (action) =>
-    hasTarget(action) ? { ...action, address: await resolvedTarget(context, action) } : action,
-  );
+  const actions = rule.actions.map(async (action) => {
+    if (hasTarget(action)) return { ...action, address: await resolvedTarget(context, action) };
+    if (action.kind !== 'footer' || action.html === undefined) return action;
+    await requireFeature(context, htmlFootersSince);
+    return (await import('./footer-html.ts')).storedFooter(action, old?.actions ?? []);
+  });
   const [ifs, thens] = await Promise.all([Promise.all(conditions), Promise.all(actions)]);
   return { ...rule, conditions: ifs, actions: thens };
 }
@@ -166,11 +170,21 @@ const scopeName = (domain: string | null): string => domain ?? 'The server';
 const indexOfName = (rules: readonly Rule[], name: string): number =>
   rules.findIndex((rule) => rule.name.toLowerCase() === name.toLowerCase());
 
-async function changed(context: AdminContext, rules: readonly ShownRule[], name: string): Promise<ChangedRule> {
+async function changed(
+  context: AdminContext,
+  rules: readonly ShownRule[],
+  name: string,
+  given: readonly Action[] = [],
+): Promise<ChangedRule> {
   const at = indexOfName(rules, name);
   const rule = rules[at]!;
   const reach = reachWarnings(rules, at, await factsOf(context, rules));
-  const warnings = [...reach, ...warningsOf(rules, at), ...(await addressWarnings(context, rule))];
+  const warnings = [
+    ...reach,
+    ...warningsOf(rules, at),
+    ...(await footerWarnings(rule, given)),
+    ...(await addressWarnings(context, rule)),
+  ];
   return { ...rule, warnings: [...warnings, ...(await applyToScheduled(context, rule))] };
 }
 
@@ -251,7 +265,7 @@ const byScope = { scope: 'named', domains: namedDomains, defaultsToServer: true,
 
 const addArgs = z.strictObject({
   ...scopeArgs,
-  directions: ruleParts.directions.default([...directions]),
+  directions: ruleParts.directions.optional(),
   conditions: ruleParts.conditions.default([]),
   actions: ruleParts.actions,
   mode: ruleParts.mode.default('enforce'),
@@ -263,7 +277,11 @@ function adding(context: AdminContext, { position: place = Infinity, ...given }:
   return async (others) => {
     const domain = domainOf(given);
     if (domain !== null) await requireDomain(context, domain);
-    return inserted(context, others, await resolved(context, { ...given, domain }), place - 1);
+
+    // The footer of a company does not belong under the mail of its customers.
+    const isOwnFooter = given.conditions.length === 0 && given.actions.every(({ kind }) => kind === 'footer');
+    const rule: Rule = { ...given, domain, directions: given.directions ?? (isOwnFooter ? ['outbound'] : directions) };
+    return inserted(context, others, await resolved(context, rule), place - 1);
   };
 }
 
@@ -278,7 +296,7 @@ export const ruleAdd = adminRow({
   async run(context, args): Promise<ChangedRule> {
     await requireFeature(context, rulesSince);
     const rules = await changeRules(context, scopeKey(domainOf(args)), 'replace', adding(context, args));
-    return changed(context, rules, args.name);
+    return changed(context, rules, args.name, args.actions);
   },
 });
 
@@ -337,7 +355,7 @@ export const ruleSet = adminRow({
       isSwitchOff(args) ? 'reduce' : 'replace',
       setting(context, args),
     );
-    return changed(context, rules, args.newName ?? args.name);
+    return changed(context, rules, args.newName ?? args.name, args.actions);
   },
 });
 

@@ -207,6 +207,11 @@ export const partOptions: readonly OptionSpec[] = [
   },
   ...actionFlags.map(optionOf),
   { flags: '--footer-file <file>', summary: 'as --footer, with the lines of this file; - for standard input' },
+  {
+    flags: '--footer-html <html>',
+    summary: 'add this HTML as the footer; plain mail gets its text, or that of --footer',
+  },
+  { flags: '--footer-html-file <file>', summary: 'as --footer-html, with the content of this file' },
 ];
 
 const footerFileBytesMax = 64 * 1024;
@@ -247,7 +252,16 @@ export async function partsOf(
   const file = input.option('footer-file');
   const footers = file === null ? [] : [(await readLines(file, io, footerFileBytesMax)).join('\n')];
   const wordsOf = (name: string): string[] => [...input.options(name), ...(name === 'footer' ? footers : [])];
-  const actions = merged(input, actionFlags, before.actions, wordsOf);
+  const plain = merged(input, actionFlags, before.actions, wordsOf);
+
+  const htmlFile = input.option('footer-html-file');
+  if (htmlFile !== null && input.option('footer-html') !== null)
+    throw wrongUsage('Give --footer-html or --footer-html-file, not both.');
+  const html =
+    htmlFile === null ? input.option('footer-html') : (await readLines(htmlFile, io, footerFileBytesMax)).join('\n');
+  const others = (plain ?? before.actions).filter(({ kind }) => kind !== 'footer');
+  const actions: Action[] | undefined =
+    html === null ? plain : [...others, { kind: 'footer', text: wordsOf('footer').join('\n\n'), html }];
   if ((actions ?? before.actions).length === 0)
     throw wrongUsage({
       problem: 'A rule needs an action.',

@@ -122,6 +122,15 @@ const protectedField = new RegExp(
   'i',
 );
 
+export const footerCharactersMax = { text: 4_000, html: 20_000 };
+
+const footerLines = (max: number) =>
+  z
+    .string()
+    .overwrite((text) => text.replace(/\r\n?/g, '\n').trim())
+    .max(max)
+    .regex(/^(?:[\n\t]|[^\p{Cc}\p{Cs}])*$/u, 'must not contain control characters');
+
 export const actionShape = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('reject'),
@@ -141,15 +150,14 @@ export const actionShape = z.discriminatedUnion('kind', [
     value: line(500),
   }),
   z.strictObject({ kind: z.literal('tagSubject'), tag: line(64).regex(/[^\s[\]]/, 'must have a visible character') }),
-  z.strictObject({
-    kind: z.literal('footer'),
-    text: z
-      .string()
-      .overwrite((text) => text.replace(/\r\n?/g, '\n').trim())
-      .min(1)
-      .max(4_000)
-      .regex(/^(?:[\n\t]|[^\p{Cc}\p{Cs}])*$/u, 'must not contain control characters'),
-  }),
+  z
+    .strictObject({
+      kind: z.literal('footer'),
+      /** If it is empty, it is derived from `html`. */
+      text: footerLines(footerCharactersMax.text).default(''),
+      html: footerLines(footerCharactersMax.html).min(1).optional(),
+    })
+    .refine(({ text, html }) => text !== '' || html !== undefined, 'a footer needs text or HTML'),
 ]) satisfies z.ZodType<Action>;
 
 /** The parts of a rule that `rule set` can change one by one. */

@@ -92,6 +92,30 @@ export function warningsOf(rules: readonly Rule[], at: number): string[] {
   return [...missed, ...rule.conditions.flatMap(doubtfulValues), ...(hasEscape ? [escape] : [])];
 }
 
+/** As Exchange, mailcow and template languages write them. */
+const placeholder = /%%\w+%%|\{[{%] ?[\w.]+ ?[}%]\}/;
+
+/** @param given the actions before their HTML was cleaned */
+export async function footerWarnings({ directions }: Rule, given: Rule['actions']): Promise<string[]> {
+  const warnings = new Set<string>();
+  for (const { text, html } of given.filter((action) => action.kind === 'footer')) {
+    if (directions.includes('inbound') && directions.includes('outbound'))
+      warnings.add(
+        'The footer is also added to incoming mail. For a company footer, choose only the outgoing direction.',
+      );
+
+    const found = placeholder.exec(`${text} ${html ?? ''}`)?.[0];
+    if (found !== undefined) warnings.add(`Footers have no placeholders, so ${found} is sent as it is.`);
+
+    if (html !== undefined) {
+      const { removed } = (await import('./footer-html.ts')).cleanFooter(html);
+      if (removed.length > 0) warnings.add(`Removed from the HTML footer: ${removed.join('; ')}.`);
+    } else if (/<(?:br ?\/?|\/[a-z]+)>/i.test(text))
+      warnings.add('The footer is plain text, so readers see its tags. Enter it as an HTML footer instead.');
+  }
+  return [...warnings];
+}
+
 async function accountAt(context: AdminContext, pattern: string): Promise<AccountFacts | null> {
   const address = plainAddress(pattern);
   if (address === null || !seesAddress(context.caller, address)) return null;

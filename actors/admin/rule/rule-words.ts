@@ -71,7 +71,7 @@ export function describeAction(action: Action): string {
     case 'tagSubject':
       return `tag the subject with ${quoted(action.tag)}`;
     case 'footer':
-      return `add the footer ${quoted(action.text.replace(/\s+/g, ' '))}`;
+      return `add the ${action.html === undefined ? '' : 'HTML '}footer ${quoted(action.text.replace(/\s+/g, ' '))}`;
     case 'requireTls':
       return 'require TLS';
   }

@@ -56,7 +56,8 @@ export type Action =
   | { readonly kind: 'redirect'; readonly address: string }
   | { readonly kind: 'addHeader'; readonly name: string; readonly value: string }
   | { readonly kind: 'tagSubject'; readonly tag: string }
-  | { readonly kind: 'footer'; readonly text: string }
+  /** `html` is already cleaned, and replaces `text` in HTML parts. It needs the release level 0.3.0. */
+  | { readonly kind: 'footer'; readonly text: string; readonly html?: string | undefined }
   | { readonly kind: 'requireTls' };
 
 export interface Rule {

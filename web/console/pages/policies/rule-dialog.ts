@@ -7,6 +7,7 @@ import { Button } from '../../../common/button.ts';
 import { FormDialog } from '../../../common/dialog.ts';
 import { CheckField, TextField } from '../../../common/form.ts';
 import { capitalized } from '../../../common/format.ts';
+import { Notice } from '../../../common/states.ts';
 import { toast } from '../../../common/toast.ts';
 import { type Answer, call } from '../endpoints.ts';
 import { type Field, fieldView, wordsOf } from '../parts.ts';
@@ -128,7 +129,7 @@ interface RuleDialogProps {
 
 export function RuleDialog({ domain, rule, mayCopy, onClose }: RuleDialogProps): VNode<any> {
   const [name, setName] = useState(rule?.name ?? '');
-  const [ways, setWays] = useState((rule?.directions ?? Object.keys(directionLabels)).join(' '));
+  const [chosenWays, setWays] = useState(rule?.directions.join(' '));
   const [conditions, setConditions] = useState<readonly Draft[]>(
     rule?.conditions.map(draftOf) ?? [emptyDraft(conditionForms, 'sender')],
   );
@@ -137,6 +138,11 @@ export function RuleDialog({ domain, rule, mayCopy, onClose }: RuleDialogProps):
   );
   const [mode, setMode] = useState<string>(rule?.mode ?? 'enforce');
   const [stops, setStops] = useState(rule?.stops ?? false);
+
+  // The footer of a company does not belong under the mail of its customers.
+  const isFooter = actions.length > 0 && actions.every(({ kind }) => kind === 'footer');
+  const ways = chosenWays ?? (isFooter ? 'outbound' : Object.keys(directionLabels).join(' '));
+
   const onSubmit = async (): Promise<void> => {
     const parts = {
       domain,
@@ -175,6 +181,9 @@ export function RuleDialog({ domain, rule, mayCopy, onClose }: RuleDialogProps):
       onChange: setConditions,
     }),
     h(Parts, { legend: 'Then', noun: 'Action', forms: allowed, drafts: actions, onChange: setActions }),
+    isFooter &&
+      chosenWays === undefined &&
+      h(Notice, null, 'Only outgoing mail gets this footer. You can change that above, under "Which mail".'),
     h(CheckField, {
       label: `After a match, skip the later rules of ${scopeName(domain)}`,
       value: stops,

@@ -148,7 +148,18 @@ export const actionForms: Readonly<Record<Action['kind'], PartForm>> = {
   },
   footer: {
     label: 'Add a footer',
-    fields: { text: { label: 'Footer', input: { required: true, rows: 3, maxLength: 4_000 } } },
+    fields: {
+      text: {
+        label: 'Footer',
+        hint: 'Plain text. If you leave it empty, it is made from the HTML version.',
+        input: { rows: 3, maxLength: 4_000 },
+      },
+      html: {
+        label: 'HTML version',
+        hint: 'Optional, for links, colours and a logo. A picture needs an https address. Scripts and style sheets are removed.',
+        input: { rows: 3, spellcheck: false },
+      },
+    },
   },
   addHeader: {
     label: 'Add a header',
@@ -203,6 +214,7 @@ export function partOf<Part extends Condition | Action>(draft: Draft): Part {
   const valueOf = (name: string, text: string): unknown => {
     if (name === 'values') return valuesOf(draft['kind'], text);
     if (name === 'bytes') return Math.round(Number(text) * megabyte);
+    if (name === 'html') return text.trim() || undefined;
     if (name === 'isNegated') return text !== '';
     return name === 'score' ? Number(text) : text;
   };
