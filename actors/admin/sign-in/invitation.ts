@@ -11,6 +11,7 @@ import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
+import { readableTime } from '../../delivery/routing/server-notice.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import { hashInvitation, invitationMsMax, signInOf } from '../../directory/sign-in/protocol.ts';
 import { domainOfAddress, parseSender } from '../../mail/address.ts';
@@ -104,7 +105,7 @@ async function send(
     '',
     url,
     '',
-    `The link works once, until ${formatTime(expiresAtMs)}. Do not pass it on.`,
+    `The link works once, until ${readableTime(expiresAtMs)}. Do not pass it on.`,
   ];
   const mail = { from: `postmaster@${domainOfAddress(address)}`, to: [to], subject: `Your mail account ${address}` };
   await sendMail(context, mail, Buffer.from(`${lines.join('\n')}\n`));
