@@ -217,8 +217,10 @@ export async function listPage(
 export async function* domainEntries(
   context: AdminContext,
   domain: string,
+  startAfter: string | null = null,
 ): AsyncGenerator<DomainAddress, void, undefined> {
-  for await (const page of pagesOf((after: string | null) => domainPage(context, domain, after))) yield* page.addresses;
+  for await (const page of pagesOf((after: string | null) => domainPage(context, domain, after ?? startAfter)))
+    yield* page.addresses;
 }
 
 /** The entry of one address in its domain's list; null when it has none. Unlike `reserve` it makes none. */

@@ -16,6 +16,8 @@ export interface PageProps {
 export interface PageRow {
   /** The segment after the base path. The base path itself shows the first page of the list. */
   readonly path: string;
+  /** Also opens the page, for bookmarks and the links in earlier mail. */
+  readonly formerPath?: string;
   readonly title: string;
   readonly icon: IconName;
   /** The section of the navigation. Pages without one come first, and are always visible. */
@@ -44,7 +46,8 @@ export function Brand(): VNode<any> {
 export function Shell({ base, pages, user, signOut, banner }: ShellProps): VNode<any> {
   const { pathname } = useLocation();
   const [segment, ...rest] = pathname.slice(base.length).split('/').filter(Boolean).map(decoded);
-  const page = segment === undefined ? pages[0] : pages.find(({ path }) => path === segment);
+  const page =
+    segment === undefined ? pages[0] : pages.find(({ path, formerPath }) => [path, formerPath].includes(segment));
   const [isMenuOpen, setMenuOpen] = useState(false);
   const main = useRef<HTMLElement>(null);
   const shownPath = useRef(pathname);

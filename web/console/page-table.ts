@@ -30,17 +30,11 @@ export const consolePages: readonly ConsolePage[] = [
   },
   {
     path: 'held',
+    formerPath: 'quarantine',
     title: 'Held mail',
     icon: 'pause',
     needs: 'held-list',
-    load: async () => (await import('./pages/groups/held-page.ts')).HeldPage,
-  },
-  {
-    path: 'quarantine',
-    title: 'Quarantine',
-    icon: 'shield',
-    needs: 'held-list',
-    load: async () => (await import('./pages/mail/quarantine-page.ts')).QuarantinePage,
+    load: async () => (await import('./pages/held/held-page.ts')).HeldPage,
   },
   {
     path: 'trace',

@@ -5,14 +5,7 @@
  */
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
-import {
-  allHeldMail,
-  heldPartitions,
-  quarantineReasons,
-  quarantineScopes,
-  scopesAtOnce,
-  scopesOfMailbox,
-} from '../../delivery/held-mail/protocol.ts';
+import { allHeldMail, heldPartitions, scopesAtOnce, scopesOfMailbox } from '../../delivery/held-mail/protocol.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { domainOfAddress, parseAddress, parseDomain } from '../../mail/address.ts';
 import { legalHolds, listedMailboxes } from '../../user-data/legal-holds/protocol.ts';
@@ -23,6 +16,7 @@ import { findRemoved } from '../account/undelete/removed-accounts.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { noSuchAccount, noSuchDomain } from '../codes.ts';
 import { domainEntries, domainPolicy, domainsOf, query, targetOf, visibleSinceMs } from '../directory.ts';
+import { allListsOf } from '../held/held-admin.ts';
 import { type AddressOwner, formerOwners } from '../legal-hold/address-owners.ts';
 
 /** The audit record keeps this many items of a list, and about this many characters. */
@@ -104,7 +98,7 @@ export async function sourcesOf(context: AdminContext, request: Request): Promis
   const addKept = ({ mailboxId: key, address }: Removal): void =>
     void found.set(key, found.get(key) ?? { kind: 'mailbox', key, address, isRemoved: true, isUnpreserved: true });
   const isEverything = isAll && context.caller.domains === null;
-  const scopes = (isEverything ? [allHeldMail] : domains.map((domain) => `@${domain}`)).flatMap(heldScopesOf);
+  const scopes = (isEverything ? [allHeldMail] : domains.map((domain) => `@${domain}`)).flatMap(allListsOf);
   const unknown = new Set<string>();
 
   for (const domain of domains) {
@@ -123,7 +117,7 @@ export async function sourcesOf(context: AdminContext, request: Request): Promis
       [account, ...former].every((each) => each?.mailboxId !== mailboxId),
     );
     if (account === null && former.length + kept.length === 0) unknown.add(address);
-    scopes.push(...heldScopesOf(address), ...scopesOfAccount(context, account));
+    scopes.push(...allListsOf(address), ...scopesOfAccount(context, account));
     for (const { state: _state, ...owner } of former) {
       add(owner.mailboxId, owner.custodian, owner.isAccountRemoved);
       if (owner.isAccountRemoved) scopes.push(...scopesOfMailbox(owner.mailboxId));
@@ -187,7 +181,7 @@ function scopesOfAccount({ caller }: AdminContext, account: Account | null): str
   if (account === null) return [];
   const { mailboxId, address, addresses } = account;
   const own = [address, ...addresses].filter((one) => seesAddress(caller, one));
-  return [...own.flatMap(heldScopesOf), ...scopesOfMailbox(mailboxId)];
+  return [...own.flatMap(allListsOf), ...scopesOfMailbox(mailboxId)];
 }
 
 async function accountAt(context: AdminContext, text: string): Promise<Account | null> {
@@ -203,12 +197,6 @@ async function accountAt(context: AdminContext, text: string): Promise<Account |
     createdMs: facts.exists ? facts.createdMs : null,
   };
 }
-
-/** Posts that wait for a moderator, and each kind of quarantine. */
-const heldScopesOf = (scope: string): string[] => [
-  scope,
-  ...quarantineReasons.map((reason) => quarantineScopes.of(scope, reason)),
-];
 
 function* heldSources(all: readonly string[]): Iterable<HeldSource> {
   for (let from = 0; from < all.length; from += scopesAtOnce) {

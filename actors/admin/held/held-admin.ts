@@ -24,6 +24,7 @@ import {
 } from '../../delivery/held-mail/protocol.ts';
 import { groups } from '../../directory/group/protocol.ts';
 import { domainOfAddress, parseAddress } from '../../mail/address.ts';
+import { hasWords } from '../../user-data/search/fold.ts';
 import { DomainView } from '../access/domain-view.ts';
 import { seesAddress } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
@@ -108,26 +109,90 @@ function rowOf(context: AdminContext, held: HeldMessage, keepMs: number, withSub
 const retentionMs = async (context: AdminContext, held: HeldMessage | undefined): Promise<number> =>
   held?.deleted !== undefined ? await keepDeletedMs(context) : Number(await settingOf(context, 'heldMail.retention'));
 
+interface PageRequest {
+  readonly after: HeldPosition | null;
+  readonly limit: number;
+  readonly withSubjects: boolean;
+  /** With it, a page can be short or empty although it is not the last. */
+  readonly matches?: ((message: HeldMessage) => boolean) | undefined;
+}
+
+/** Bounds the work of a search in one partition for one request. */
+const searchedPagesMax = 5;
+
+/** `last` is the last message that was read, unless the lists have ended. */
+async function readPartition(
+  context: AdminContext,
+  partition: ActorRef<HeldMailProtocol>,
+  scopes: readonly string[],
+  { after, limit: wanted, matches }: PageRequest,
+): Promise<{ readonly found: readonly HeldMessage[]; readonly last: HeldPosition | null }> {
+  const limit = matches === undefined ? wanted : listedMax;
+  const found: HeldMessage[] = [];
+  let last = after;
+  for (let count = 0; count < searchedPagesMax && found.length < wanted; count++) {
+    const page = await query(context, partition, { kind: 'list', scopes, after: last, limit });
+    found.push(...page.filter((message) => matches?.(message) ?? true));
+    last = positionOf(page[limit - 1]);
+    if (last === null) break;
+  }
+  return { found, last };
+}
+
+const positionOf = (message: HeldPosition | undefined): HeldPosition | null =>
+  message === undefined ? null : { heldMs: message.heldMs, id: message.id };
+
 export async function pageOfHeld(
   context: AdminContext,
   partitions: readonly ActorRef<HeldMailProtocol>[],
   scopes: readonly string[],
-  { after, limit, withSubjects }: { after: HeldPosition | null; limit: number; withSubjects: boolean },
+  request: PageRequest,
 ): Promise<HeldPage> {
   await requireFeature(context, '0.2.0');
+  const { limit, withSubjects } = request;
   let messages: HeldMessage[] = [];
+  const stops: HeldPosition[] = [];
   for (let at = 0; at < scopes.length; at += scopesAtOnce) {
-    const question = { kind: 'list', scopes: scopes.slice(at, at + scopesAtOnce), after, limit } as const;
-    const pages = await Promise.all(partitions.map((ref) => query(context, ref, question)));
-    messages = [...messages, ...pages.flat()].sort(newestFirst).slice(0, limit);
+    const some = scopes.slice(at, at + scopesAtOnce);
+    const pages = await Promise.all(partitions.map((ref) => readPartition(context, ref, some, request)));
+    messages = [...messages, ...pages.flatMap(({ found }) => found)].sort(newestFirst).slice(0, limit);
+    stops.push(...pages.flatMap(({ last }) => last ?? []));
   }
+
+  // The page is complete only down to the newest position at which a partition stopped.
+  const next = positionOf([...stops, ...messages.slice(limit - 1)].sort(newestFirst)[0]);
+  const isOnPage = (message: HeldMessage): boolean =>
+    next === null || message.id === next.id || newestFirst(message, next) < 0;
   const keepMs = await retentionMs(context, messages[0]);
-  const last = messages[limit - 1];
   return {
     rows: messages
-      .filter(({ recall }) => recall === undefined)
+      .filter((message) => message.recall === undefined && isOnPage(message))
       .map((message) => rowOf(context, message, keepMs, withSubjects)),
-    next: last === undefined ? null : { heldMs: last.heldMs, id: last.id },
+    next,
+  };
+}
+
+export const ownScopes = ({ caller }: AdminContext): string[] =>
+  caller.domains?.map((domain) => `@${domain}`) ?? [allHeldMail];
+
+/** Returns the lists of the posts and of each kind of quarantine. */
+export const allListsOf = (scope: string): string[] => [
+  scope,
+  ...quarantineReasons.map((reason) => quarantineScopes.of(scope, reason)),
+];
+
+/** Searches only what the caller would be shown, so that it cannot confirm a guess at anything else. */
+async function matcherOf(
+  context: AdminContext,
+  search: string,
+  withSubjects: boolean,
+): Promise<PageRequest['matches']> {
+  const view = await DomainView.of(context);
+  return ({ mailId, address, from, sender, subject, quarantine }) => {
+    const texts = [from, sender, address, ...(quarantine?.recipients ?? []), withSubjects ? subject : ''];
+    return (
+      hasWords(texts, search) && hasWords(view.masked(texts), search) && view.ofMessage(mailId).ownsAddress(address)
+    );
   };
 }
 
@@ -139,6 +204,10 @@ export const heldList = adminRow({
     address: z.string().max(320).nullable().default(null),
     /** Lists the quarantine instead of the posts to groups. */
     quarantine: z.boolean().default(false),
+    /** Lists both, whatever `quarantine` and `reason` say. */
+    all: z.boolean().default(false),
+    /** Words in the senders, the recipients and, with `withSubjects`, the subject. A page before the last can then be empty. */
+    search: z.string().max(320).nullable().default(null),
     /** With `quarantine`. Without it, the list has all causes. */
     reason: z.enum(quarantineReasons).nullable().default(null),
     /** Lists the mail that can be undeleted instead of the mail that waits. */
@@ -148,11 +217,12 @@ export const heldList = adminRow({
     limit: z.int().min(1).max(listedMax).default(listedMax),
   }),
   auditFields: ['reason'],
-  async run(context, { address: given, quarantine, reason, deleted, ...page }): Promise<HeldPage> {
+  async run(context, { address: given, quarantine, reason, deleted, all, search, ...rest }): Promise<HeldPage> {
     const address = given === null ? null : parseAddress(given).normalised;
-    const scopes =
-      address === null ? (context.caller.domains?.map((domain) => `@${domain}`) ?? [allHeldMail]) : [address];
+    const scopes = address === null ? ownScopes(context) : [address];
+    const page = { ...rest, matches: search ? await matcherOf(context, search, rest.withSubjects) : undefined };
     const listOf = (scope: string): string => (deleted ? deletedScope(scope) : scope);
+    if (all) return await pageOfHeld(context, heldPartitions, scopes.flatMap(allListsOf).map(listOf), page);
     if (!quarantine)
       return await pageOfHeld(
         context,

@@ -39,6 +39,10 @@ const heldRows: readonly CliRow[] = [
     options: [
       { flags: '--address <address>', summary: 'only the mail that is held for this group' },
       { flags: '--deleted', summary: 'list the mail that can be undeleted instead' },
+      {
+        flags: '--search <words>',
+        summary: 'only the mail with these words in its sender, recipient or shown subject',
+      },
       { flags: '--subjects', summary: 'also show the subjects, which needs the permission mail.read' },
     ],
     examples: ['ringpost held list', 'ringpost held list --address all@example.org --subjects'],
@@ -104,6 +108,10 @@ const quarantineRows: readonly CliRow[] = [
       { flags: '--address <address>', summary: 'only the mail to this address, and its outbound mail' },
       { flags: '--reason <reason>', summary: 'only the mail with this cause: spam, virus, rule or undeliverable' },
       { flags: '--deleted', summary: 'list the mail that can be undeleted instead' },
+      {
+        flags: '--search <words>',
+        summary: 'only the mail with these words in its sender, recipient or shown subject',
+      },
       { flags: '--subjects', summary: 'also show the subjects, which needs the permission mail.read' },
     ],
     examples: [
@@ -263,6 +271,7 @@ function recipientsOf({ quarantine, address }: HeldListRow): string {
 async function* allHeld(cli: Cli, input: Input, list: Partial<ListArgs>): AsyncGenerator<HeldListRow> {
   const filter = {
     ...(input.flag('deleted') && { deleted: true }),
+    ...(input.option('search') !== null && { search: input.option('search') }),
     ...list,
     address: input.option('address'),
     withSubjects: input.flag('subjects'),

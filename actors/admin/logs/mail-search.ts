@@ -47,7 +47,7 @@ const searchArgs = z.strictObject({
   limit: z.int().min(1).max(hitsMax),
 });
 
-const traceSearch = adminRow({
+export const traceSearch = adminRow({
   name: 'trace-search',
   permission: 'trace.read',
   summary: 'Find messages by sender, recipient, time and outcome',
@@ -58,7 +58,23 @@ const traceSearch = adminRow({
   },
 });
 
-export const mailSearchAdmin = [traceSearch];
+export const traceSubjects = adminRow({
+  name: 'trace-subjects',
+  permission: 'mail.read',
+  summary: 'Find the mail of the last 30 days by words of its subject, in mailboxes and held mail',
+  args: z.strictObject({
+    subject: z.string().trim().min(1).max(200),
+    from: addressText,
+    to: addressText,
+    sinceMs: z.int().min(0).default(0),
+    /** The `next` of the previous page. */
+    after: z.string().max(320).nullable().default(null),
+  }),
+  access: { scope: 'filtered' },
+  run: async (context, args) => (await import('./subject-search.ts')).findSubjects(context, args),
+});
+
+export const mailSearchAdmin = [traceSearch, traceSubjects];
 
 const senderNames = ['from', 'headerFrom'];
 const recipientNames = ['to', 'via', 'given'];

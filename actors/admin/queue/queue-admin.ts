@@ -9,6 +9,7 @@ import {
   type QueueItem,
   type QueueSummary,
 } from '../../delivery/delivery-domain/protocol.ts';
+import { hasWords } from '../../user-data/search/fold.ts';
 import { noSuchQueued } from '../codes.ts';
 import { ask, query } from '../directory.ts';
 import { isOfAccount, itemReader, ownItemsByQueue, summaryOf, visiblePage } from './own-entries.ts';
@@ -38,13 +39,17 @@ export const queueList = adminRow({
     ...queueSelection,
     /** Those that were dropped and can still be brought back, in place of the others. */
     dropped: z.boolean(),
+    /** Words in the sender and the recipients. */
+    search: z.string().max(320).optional(),
     after: queueCursor.nullable(),
   }),
   async run(context, args): Promise<QueuePage<QueueItem>> {
     const account = await selectAccount(context, args.account);
     const nowMs = context.clock.nowMs();
     const isWanted = (item: QueueItem): boolean =>
-      args.dropped === (item.droppedUntilMs !== null) && isSelected(item, args, nowMs);
+      args.dropped === (item.droppedUntilMs !== null) &&
+      isSelected(item, args, nowMs) &&
+      (!args.search || hasWords([item.sender, ...item.recipients], args.search));
     // An id that nobody knows (yet: a mail may be on its way into its queue) is no error, but an empty list.
     const page =
       args.id === null

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { visibleText } from '../../../runtime/cli/units.ts';
 import { heldPartitions, type ListedRecall } from '../../delivery/held-mail/protocol.ts';
+import { hasWords } from '../../user-data/search/fold.ts';
 import { DomainView } from '../access/domain-view.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
@@ -68,9 +69,12 @@ export const recallList = adminRow({
   name: 'mailbox-recall-list',
   permission: 'held.read',
   summary: 'List the recalled messages, the latest recall first',
-  args: z.strictObject({}),
+  args: z.strictObject({
+    /** Words in the envelope sender. */
+    search: z.string().max(320).default(''),
+  }),
   access: { scope: 'filtered' },
-  async run(context): Promise<{ readonly rows: readonly Omit<ListedRecall, 'domain'>[] }> {
+  async run(context, { search }): Promise<{ readonly rows: readonly Omit<ListedRecall, 'domain'>[] }> {
     if (!(await isFeatureOn(context, '0.3.0'))) return { rows: [] };
 
     const view = await DomainView.of(context);
@@ -93,7 +97,7 @@ export const recallList = adminRow({
         places: parts.reduce((sum, { places }) => sum + places, 0),
       };
     });
-    return { rows: rows.reverse() };
+    return { rows: rows.filter(({ sender }) => hasWords([view.masked(sender)], search)).reverse() };
   },
 });
 

@@ -96,3 +96,11 @@ function withoutAccents(text: string): string {
     .replace(lateToneMark, '$1$2\u0e4d\u0e32')
     .normalize('NFC');
 }
+
+/** Returns true if each word of a search is a part of one of the texts. The punctuation of a pasted `"Name" <address>` is ignored. */
+export function hasWords(texts: readonly string[], search: string): boolean {
+  const text = folded(texts.join(' '));
+  return folded(search)
+    .split(/[\s<>",;]+/)
+    .every((word) => text.includes(word));
+}

@@ -10,6 +10,7 @@ import { requiresTool } from '../../../drill/harness/tools.ts';
 import { isLongRun } from '../../support/long-run.ts';
 import { enterOwnNetwork } from '../own-network.ts';
 import { mailFlowTasks } from './month/mail-flow.ts';
+import { heldMailTasks } from './month/held-mail.ts';
 import { check, type Office, startOffice, type Task } from './month/office.ts';
 import { peopleTasks } from './month/people.ts';
 import { policyTasks } from './month/policies.ts';
@@ -20,6 +21,7 @@ enterOwnNetwork();
 
 const tasks: readonly Task[] = [
   // Tasks do not depend on each other.
+  ...heldMailTasks,
   ...peopleTasks,
   ...mailFlowTasks,
   ...policyTasks,

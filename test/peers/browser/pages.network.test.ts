@@ -21,7 +21,6 @@ const emptyPages = [
   { name: 'accounts', title: 'Accounts', text: 'No accounts yet' },
   { name: 'groups', title: 'Groups', text: 'No groups yet' },
   { name: 'held', title: 'Held mail', text: 'No mail is held' },
-  { name: 'quarantine', title: 'Quarantine', text: 'The quarantine is empty' },
   { name: 'domains', title: 'Domains', text: 'No domains yet' },
   { name: 'rules', title: 'Rules', text: 'No rules for the whole server' },
   { name: 'lists', title: 'Block and allow', text: 'No blocked senders' },

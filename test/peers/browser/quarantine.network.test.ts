@@ -71,6 +71,8 @@ void test('a user releases spam, and only an admin sees a virus', requiresTool('
   });
   assert.ok(sent.ok, await sent.text());
   await waitFor(`mailbox list ${bea}`, 'in your quarantine');
+  const digest = (await printed(`mailbox show ${bea} 1 --raw`)).replaceAll('=\r\n', '');
+  assert.match(digest, /http:\/\/localhost:\d+\/account\/quarantine/);
   assert.match(await (await fetch(`${originOf(node)}/metrics`)).text(), /^ringpost_quarantined_messages\S* [45]$/m);
 
   let tab = await openTab(browser);
@@ -94,7 +96,7 @@ void test('a user releases spam, and only an admin sees a virus', requiresTool('
 
   tab = await openTab(browser);
   await signInWithLink(tab.page, node);
-  await tab.page.getByRole('link', { name: 'Quarantine' }).click();
+  await tab.page.getByRole('link', { name: 'Held mail' }).click();
   await tab.page.getByText(markup).waitFor();
   await checkPage(tab, 'quarantine-list');
   await click('Viruses');
@@ -135,7 +137,7 @@ void test('a user releases spam, and only an admin sees a virus', requiresTool('
   await tab.page.getByRole('button', { name: 'Undo recall' }).waitFor();
   await checkPage(tab, 'recall-trace');
   assert.doesNotMatch(await printed(`mailbox list ${bea}`), /Invoice/);
-  await tab.page.getByRole('link', { name: 'Quarantine' }).click();
+  await tab.page.getByRole('link', { name: 'Held mail' }).click();
   await tab.page.getByRole('heading', { name: 'Recalled mail' }).waitFor();
   await checkPage(tab, 'recall-list');
   await click(`Undo the recall of ${mailId}`);

@@ -24,7 +24,7 @@ import type * as impact from '../../../actors/admin/impact/impact-admin.ts';
 import type * as legalHold from '../../../actors/admin/legal-hold/legal-hold-admin.ts';
 import type * as lifeCycle from '../../../actors/admin/life-cycle/life-cycle-admin.ts';
 import type { logsAdmin } from '../../../actors/admin/logs/logs.ts';
-import type { mailSearchAdmin } from '../../../actors/admin/logs/mail-search.ts';
+import type { traceSearch, traceSubjects } from '../../../actors/admin/logs/mail-search.ts';
 import type * as mailbox from '../../../actors/admin/mailbox/mailbox-admin.ts';
 import type * as operator from '../../../actors/admin/operator/operator-admin.ts';
 import type * as role from '../../../actors/admin/operator/role-admin.ts';
@@ -210,7 +210,8 @@ interface Endpoints {
   'suppression-list': typeof suppression.suppressionList;
   'suppression-remove': typeof suppression.suppressionRemove;
   trace: (typeof traceAdmin)[number];
-  'trace-search': (typeof mailSearchAdmin)[number];
+  'trace-search': typeof traceSearch;
+  'trace-subjects': typeof traceSubjects;
   'webhook-add': typeof webhook.webhookAdd;
   'webhook-failures': typeof webhook.webhookFailures;
   'webhook-list': typeof webhook.webhookList;

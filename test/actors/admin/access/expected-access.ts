@@ -80,7 +80,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   ['admin support domain-admin', 'held-release held-reject held-undelete held-purge'],
   ['admin support observer domain-admin', 'impact-list impact-preview'],
   ['admin', 'impact-dismiss'],
-  ['admin', 'held-show'],
+  ['admin', 'held-show trace-subjects'],
   ['admin support observer domain-admin', 'retention-list retention-preview'],
   ['admin domain-admin', 'retention-set retention-remove retention-apply'],
   ['admin support observer domain-admin', 'rule-list rule-test'],

@@ -51,7 +51,7 @@ export const wordings: Readonly<Record<Action, Wording>> = {
 const bulkMax = 10_000;
 const groupsShown = 8;
 
-async function undo(action: Action, changed: Changed, reload: () => void): Promise<void> {
+export async function undo(action: Action, changed: Changed, reload: () => void): Promise<void> {
   const entries = changed.map(({ wasHeld, ...entry }) => ({ ...entry, staysHeld: wasHeld }));
   let count = 0;
   await changeEntries(action, entries, (batch) => (count += batch.length)).finally(reload);

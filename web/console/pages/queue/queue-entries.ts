@@ -15,10 +15,16 @@ export interface Position {
 const entriesPerChange = 200;
 
 /** Keys sort like the list, because a space sorts before every character of a queue's name. */
-export const keyOf = ({ domain, itemId }: Entry): string => `${domain} ${itemId}`;
+export const keyOf = ({ domain, itemId }: Pick<Entry, 'domain' | 'itemId'>): string => `${domain} ${itemId}`;
 
 /** A busy domain has sub-queues, such as `example.com/2`. */
 export const domainOf = (queue: string): string => queue.split('/')[0] ?? queue;
+
+export function recipientsOf({ recipients }: Entry): string {
+  return recipients.length > 3
+    ? `${recipients.slice(0, 2).join(', ')} and ${recipients.length - 2} more`
+    : recipients.join(', ');
+}
 
 /**
  * Returns up to `limit` entries. The server filters after it has cut a page, so several of its pages may be needed.

@@ -12,7 +12,16 @@ import { useMay } from '../endpoints.ts';
 import { itemLink, orNull, twoLines } from '../parts.ts';
 import { Destinations } from './destinations.ts';
 import { previewAction, runAction, wordings } from './queue-actions.ts';
-import { type Action, applies, type Entry, type Filter, keyOf, type Position, readEntries } from './queue-entries.ts';
+import {
+  type Action,
+  applies,
+  type Entry,
+  type Filter,
+  keyOf,
+  type Position,
+  readEntries,
+  recipientsOf,
+} from './queue-entries.ts';
 
 const pageEntries = 50;
 const refreshMs = 10_000;
@@ -44,12 +53,6 @@ function stateCell(entry: Entry): VNode<any> {
     entry.droppedUntilMs === null ? ['next ', entry.nextAttemptAtMs] : ['deleted ', entry.droppedUntilMs];
   const when = at !== null && h('span', { class: 'nowrap' }, at <= Date.now() ? 'due now' : [what, h(Time, { at })]);
   return twoLines(h(Badge, { tone }, text), when);
-}
-
-function recipientsOf({ recipients }: Entry): string {
-  return recipients.length > 3
-    ? `${recipients.slice(0, 2).join(', ')} and ${recipients.length - 2} more`
-    : recipients.join(', ');
 }
 
 function columnsOf(mayTrace: boolean, act: ((action: Action, entry: Entry) => Promise<void>) | null): Column<Entry>[] {

@@ -10,7 +10,7 @@ import { Link } from '../../../common/router.ts';
 import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
-import { askRecall, askUndoRecall } from '../mail/recall.ts';
+import { askRecall, askUndoRecall } from '../held/recall.ts';
 import { orNull, pathOf } from '../parts.ts';
 import { describeEvent, factsOf, replyOf, textOf, type Detail, verdictWords } from './event-words.ts';
 

@@ -2,16 +2,17 @@
 import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { SelectField, TextField } from '../../../common/form.ts';
-import { Time } from '../../../common/format.ts';
+import { formatTime, Time } from '../../../common/format.ts';
 import { Badge, Card, Page } from '../../../common/layout.ts';
-import { navigate, useLocation } from '../../../common/router.ts';
+import { Link, navigate, useLocation } from '../../../common/router.ts';
 import type { PageProps } from '../../../common/shell.ts';
 import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
-import { type Answer, call } from '../endpoints.ts';
+import { type Answer, call, useMay } from '../endpoints.ts';
 import { itemLink, muted, orNull, pathOf, periods, sinceMsOf, twoLines } from '../parts.ts';
 import { describeEvent, replyOf, textOf } from './event-words.ts';
+import { SubjectResults } from './subject-results.ts';
 import { Timelines } from './timeline.ts';
 
 type Hit = Answer<'trace-search'>['hits'][number];
@@ -22,6 +23,7 @@ interface Search {
   readonly from: string;
   readonly to: string;
   readonly hours: string;
+  readonly subject: string;
 }
 
 const hitsMax = 100;
@@ -30,10 +32,11 @@ const idForm = /^(?:[0-9a-z]{26}|<.+>)$/;
 
 export function TracePage({ rest: [id = ''] }: PageProps): VNode<any> {
   const { href, searchParams } = useLocation();
-  const [q = '', from = '', to = '', hours = ''] = ['q', 'from', 'to', 'hours'].map(
+  const [q = '', from = '', to = '', hours = '', subject = ''] = ['q', 'from', 'to', 'hours', 'subject'].map(
     (name) => searchParams.get(name) ?? '',
   );
-  const search = { q: id || q, from, to, hours };
+  const search = { q: id || q, from, to, hours, subject };
+  const isBySubject = useMay()('trace-subjects') && subject !== '';
   // Submitting the same search again must load it again.
   const [submits, setSubmits] = useState(0);
   const key = `${submits} ${href}`;
@@ -51,7 +54,7 @@ export function TracePage({ rest: [id = ''] }: PageProps): VNode<any> {
       description: 'Find a message by what you know of it, and see what happened to it.',
     },
     h(Card, null, h(SearchForm, { search, onSearch })),
-    id === '' ? h(Results, { key, search }) : h(Timelines, { key, subject: id }),
+    id === '' ? h(isBySubject ? SubjectResults : Results, { key, search }) : h(Timelines, { key, subject: id }),
   );
 }
 
@@ -62,15 +65,18 @@ function SearchForm({
   readonly search: Search;
   readonly onSearch: (search: Search) => void;
 }): VNode<any> {
+  const may = useMay();
   const shown = JSON.stringify(search);
   const [draft, setDraft] = useState({ shown, values: search });
   const values = draft.shown === shown ? draft.values : search;
   // An id and the other fields exclude each other.
   const kept = idForm.test(values.q) ? { ...values, q: '' } : values;
+  // So do a subject and the general search.
+  const cleared: Partial<Record<keyof Search, Partial<Search>>> = { q: { subject: '' }, subject: { q: '' } };
   const field = (name: keyof Search, label: string, placeholder = '') => ({
     label,
     value: values[name],
-    onChange: (value: string) => setDraft({ shown, values: { ...kept, [name]: value } }),
+    onChange: (value: string) => setDraft({ shown, values: { ...kept, ...cleared[name], [name]: value } }),
     ...(placeholder !== '' && { input: { placeholder, autocapitalize: 'off' } }),
   });
   const onSubmit = (event: Event): void => {
@@ -86,6 +92,7 @@ function SearchForm({
       { class: 'filters' },
       h(TextField, field('from', 'Sender', 'Optional')),
       h(TextField, field('to', 'Recipient', 'Optional')),
+      may('trace-subjects') && h(TextField, field('subject', 'Subject', 'Optional')),
       h(SelectField, { ...field('hours', 'Period'), options: periods }),
       h('button', { type: 'submit', class: 'button primary' }, 'Search'),
     ),
@@ -134,8 +141,16 @@ function Results({ search: { q, from, to, hours } }: { readonly search: Search }
   const args = { query: orNull(q), from: orNull(from), to: orNull(to), sinceMs: sinceMsOf(hours), limit: hitsMax };
   const load = useLoad(() => call('trace-search', args), []);
   const isFiltered = q + from + to + hours !== '';
+  const href = `${pathOf('trace')}?${new URLSearchParams({ subject: q, from, to, hours }).toString()}`;
+  // Reading subjects is audited, so it takes a click.
+  const subjects = useMay()('trace-subjects')
+    ? h(Link, { href }, 'Look for it in the subjects')
+    : 'Your role cannot search subjects.';
+  const searched = load.value?.searched.replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) =>
+    Number.isNaN(Date.parse(time)) ? time : formatTime(time),
+  );
   const empty = isFiltered
-    ? h(Empty, { title: 'No mail matches', icon: 'search' }, `Searched for ${load.value?.searched}.`)
+    ? h(Empty, { title: 'No mail matches', icon: 'search' }, `Searched for ${searched}. `, q !== '' && subjects)
     : h(
         Empty,
         { title: 'No mail yet', icon: 'mail' },

@@ -78,7 +78,7 @@ function previewView(preview: Preview, copies: readonly Copy[], warnings: readon
     }),
     [...warnings, ...preview.problems].map((text) => h(Notice, { tone: 'warning' }, text)),
     table({ label: 'Copies', columns: copyColumns, rows, keyOf: (row) => String(rows.indexOf(row)), empty: null }),
-    rows.length < copies.length && muted(`"ringpost mailbox recall ${preview.mailId} --dry-run" lists all copies.`),
+    rows.length < copies.length && muted(`And ${copyCount(copies.slice(rows.length))} more.`),
   ];
 }
 
@@ -122,16 +122,17 @@ async function askChange(id: string, withContent: boolean, isUndo: boolean): Pro
 export const askRecall = (mailId: string, mayRead: boolean): Promise<void> => askChange(mailId, mayRead, false);
 export const askUndoRecall = (mailId: string, mayRead: boolean): Promise<void> => askChange(mailId, mayRead, true);
 
-interface RecalledProps {
+/** The properties of a list on the page of held mail. A list without rows shows nothing. */
+export interface SectionProps {
+  readonly search: string;
   /** The list is loaded again when this changes. */
   readonly revision: unknown;
   readonly onChanged: () => void;
 }
 
-/** Shows nothing while no message is recalled. */
-export function RecalledMail({ revision, onChanged }: RecalledProps): ComponentChildren {
+export function RecalledMail({ search, revision, onChanged }: SectionProps): ComponentChildren {
   const may = useMay();
-  const load = useLoad(() => call('mailbox-recall-list', {}), [revision]);
+  const load = useLoad(() => call('mailbox-recall-list', { search }), [search, revision]);
   const undoButton = ({ mailId }: Recalled): VNode<any> =>
     rowButton('Undo', `the recall of ${mailId}`, () => askUndoRecall(mailId, may('held-show')).finally(onChanged));
 
