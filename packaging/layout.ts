@@ -47,6 +47,8 @@ export async function addInstalledFiles(tree: Tree, { version, date }: Release):
   tree.write(`${docDirectory}/README.md`, readSource('README.md'));
   tree.writeCompressed(`${docDirectory}/changelog`, readSource('CHANGELOG.md'));
   copyFolder(tree, `${docDirectory}/docs`, 'docs', '');
+  // The node serves this one at /help. Slim images and minimal systems do not install /usr/share/doc.
+  copyFolder(tree, `${installLayout.programDirectory}/docs`, 'docs', '');
 }
 
 function copyFolder(tree: Tree, target: string, folder: string, ending: string): void {

@@ -6,6 +6,7 @@ export default {
   endpoints: async () => [
     ...(await import('../../actors/admin/setup/setup-admin.ts')).setupAdmin,
     ...(await import('../../actors/admin/doctor/doctor-admin.ts')).doctorAdmin,
+    (await import('../../actors/admin/doctor/domain-health.ts')).domainHealth,
   ],
   async commands({ configSchema, program, version }) {
     const { setupCli } = await import('../../actors/admin/setup/setup-cli.ts');

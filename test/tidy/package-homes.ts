@@ -35,6 +35,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
     'actors/admin/dns/dns-spf.ts',
     'actors/inbound/inspect/authentication/',
   ],
+  marked: 'actors/edge/http/help/render.ts',
   msgpackr: 'runtime/codec/codec.ts',
   // The courier speaks by its SMTP client; mails of parts are made with its composer.
   nodemailer: ['actors/delivery/courier/', 'actors/mail/compose.ts'],

@@ -10,12 +10,14 @@ const allPages: readonly PageRow[] = [
   {
     path: 'overview',
     title: 'Overview',
+    help: 'mail/self-service.md',
     icon: 'user',
     load: async () => (await import('./pages/overview.ts')).OverviewPage,
   },
   {
     path: 'webmail',
     title: account.settings.title,
+    help: 'mail/using-webmail.md',
     icon: 'mail',
     group: 'Mail',
     load: async () => (await import('./pages/webmail.ts')).WebmailPage,
@@ -23,6 +25,7 @@ const allPages: readonly PageRow[] = [
   {
     path: 'forwarding',
     title: 'Forwarding',
+    help: 'mail/self-service.md',
     icon: 'forward',
     group: 'Mail',
     load: async () => (await import('./pages/forwarding.ts')).ForwardingPage,
@@ -30,6 +33,7 @@ const allPages: readonly PageRow[] = [
   {
     path: 'vacation',
     title: 'Vacation reply',
+    help: 'mail/self-service.md',
     icon: 'clock',
     group: 'Mail',
     load: async () => (await import('./pages/vacation.ts')).VacationPage,
@@ -37,6 +41,7 @@ const allPages: readonly PageRow[] = [
   {
     path: 'filters',
     title: 'Filters',
+    help: 'mail/self-service.md#filters',
     icon: 'filter',
     group: 'Mail',
     load: async () => (await import('./pages/filters.ts')).FiltersPage,
@@ -44,6 +49,7 @@ const allPages: readonly PageRow[] = [
   {
     path: 'quarantine',
     title: 'Quarantine',
+    help: 'mail/quarantine.md',
     icon: 'pause',
     group: 'Mail',
     load: async () => (await import('./pages/quarantine.ts')).QuarantinePage,
@@ -51,6 +57,7 @@ const allPages: readonly PageRow[] = [
   {
     path: 'groups',
     title: 'Groups',
+    help: 'mail/self-service.md#groups',
     icon: 'users',
     group: 'Mail',
     load: async () => (await import('./pages/groups.ts')).GroupsPage,
@@ -58,6 +65,7 @@ const allPages: readonly PageRow[] = [
   {
     path: 'clients',
     title: 'Mail clients',
+    help: 'mail/mail-clients.md',
     icon: 'device',
     group: 'Mail',
     load: async () => (await import('./pages/clients.ts')).ClientsPage,
@@ -65,6 +73,7 @@ const allPages: readonly PageRow[] = [
   {
     path: 'security',
     title: 'Your sign-in',
+    help: 'mail/self-service.md#passwords',
     icon: 'shield',
     group: 'Security',
     load: async () => (await import('./pages/security.ts')).SecurityPage,
@@ -72,6 +81,7 @@ const allPages: readonly PageRow[] = [
   {
     path: 'app-passwords',
     title: 'App passwords',
+    help: 'mail/self-service.md#passwords',
     icon: 'key',
     group: 'Security',
     load: async () => (await import('./pages/app-passwords.ts')).AppPasswordsPage,

@@ -7,3 +7,9 @@ import { type ComponentChildren, h, type VNode } from 'preact';
  */
 export const helpLink = (target: string, text: ComponentChildren): VNode<any> =>
   h('a', { href: `/help/${target.replace('.md', '')}`, target: '_blank' }, text);
+
+/** Replaces each file name of the manual in a message of the server with a link. It is not for text from users. */
+export const withHelpLinks = (message: string): ComponentChildren =>
+  message
+    .split(/(?<![\w/])docs\/([\w/-]+\.md(?:#[\w-]+)?)/i)
+    .map((part, at) => (at % 2 ? helpLink(part, 'the manual') : part));

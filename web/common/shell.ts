@@ -2,6 +2,7 @@
 import { type ComponentChildren, type ComponentType, h, type VNode } from 'preact';
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Button } from './button.ts';
+import { helpLink } from './help.ts';
 import { Icon, type IconName } from './icons.ts';
 import { Page } from './layout.ts';
 import { Link, useLocation } from './router.ts';
@@ -22,6 +23,8 @@ export interface PageRow {
   readonly icon: IconName;
   /** The section of the navigation. Pages without one come first, and are always visible. */
   readonly group?: string;
+  /** The place in the manual, as for `helpLink`. */
+  readonly help?: string;
   /** Imports the page when it is first shown. */
   readonly load: () => Promise<ComponentType<PageProps>>;
 }
@@ -71,6 +74,7 @@ export function Shell({ base, pages, user, signOut, banner }: ShellProps): VNode
         'div',
         { class: 'sidebar-top' },
         h(Brand, null),
+        helpLink(page?.help ?? '', 'Help'),
         h('button', { type: 'button', class: 'button quiet menu', ...toggle }, h(Icon, { name: 'menu' })),
       ),
       h(Navigation, { base, pages, current: page }),

@@ -2,6 +2,7 @@
 import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
 import { ApiError } from './api.ts';
 import { capitalized } from './format.ts';
+import { withHelpLinks } from './help.ts';
 import { Icon, type IconName } from './icons.ts';
 import type { Tone } from './layout.ts';
 import type { Load } from './use-load.ts';
@@ -40,8 +41,8 @@ export function ErrorNotice(props: { readonly error: Error | null; readonly retr
   return h(
     Notice,
     { tone: 'bad' },
-    h('strong', null, error.message),
-    fix === undefined ? null : h('p', null, capitalized(fix)),
+    h('strong', null, withHelpLinks(error.message)),
+    fix === undefined ? null : h('p', null, withHelpLinks(capitalized(fix))),
     retry === undefined ? null : h('button', { type: 'button', class: 'button small', onClick: retry }, 'Try again'),
   );
 }

@@ -3,6 +3,7 @@ import { h, type VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { ApiError } from './api.ts';
 import { capitalized } from './format.ts';
+import { withHelpLinks } from './help.ts';
 import { Icon } from './icons.ts';
 
 interface Toast {
@@ -52,7 +53,7 @@ export function Toasts(): VNode<any> {
       'div',
       { key: each, class: `toast ${each.tone ?? 'good'}` },
       h(Icon, { name: each.tone === 'bad' ? 'alert' : 'check' }),
-      h('span', null, each.text),
+      h('span', null, each.tone === 'bad' ? withHelpLinks(each.text) : each.text),
       each.action && h('button', { type: 'button', class: 'button small', onClick: act }, each.action.label),
       h(
         'button',

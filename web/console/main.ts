@@ -7,7 +7,7 @@ import { useLoad } from '../common/use-load.ts';
 import { startApp } from '../sign-in/gate.ts';
 import type { Session } from '../sign-in/session.ts';
 import { Impacts } from './impacts.ts';
-import { consolePages } from './page-table.ts';
+import { pagesFor } from './page-table.ts';
 import { type Whoami, WhoamiContext } from './whoami.ts';
 
 /** A change of role appears in the navigation within this time. */
@@ -22,7 +22,7 @@ function Console({ signOut }: Session): VNode<any> {
       { class: 'sign-in' },
       loaded(load, () => null),
     );
-  const pages = consolePages.filter(({ needs }) => needs === null || whoami.endpoints.includes(needs));
+  const pages = pagesFor(whoami.endpoints);
   const user = { name: whoami.name, detail: whoami.roles.join(', ') };
   const rehearsal =
     whoami.isRehearsal &&

@@ -2,21 +2,23 @@
 import type { PageRow } from '../common/shell.ts';
 
 export interface ConsolePage extends PageRow {
-  /** The page is hidden from operators who may not call this endpoint. Null shows it to all. */
-  readonly needs: string | null;
+  /** The page is hidden from operators who may not call this endpoint, or any of these. Null shows it to all. */
+  readonly needs: string | readonly string[] | null;
 }
 
 export const consolePages: readonly ConsolePage[] = [
   {
     path: 'overview',
     title: 'Overview',
+    help: 'setup/console.md#read-the-overview',
     icon: 'chart',
-    needs: 'stats',
+    needs: ['stats', 'domain-health'],
     load: async () => (await import('./pages/overview.ts')).OverviewPage,
   },
   {
     path: 'accounts',
     title: 'Accounts',
+    help: 'setup/console.md#add-a-person',
     icon: 'user',
     needs: 'account-search',
     load: async () => (await import('./pages/accounts/accounts-page.ts')).AccountsPage,
@@ -24,6 +26,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'groups',
     title: 'Groups',
+    help: 'setup/console.md#manage-groups',
     icon: 'users',
     needs: 'group-list',
     load: async () => (await import('./pages/groups/groups-page.ts')).GroupsPage,
@@ -32,6 +35,7 @@ export const consolePages: readonly ConsolePage[] = [
     path: 'held',
     formerPath: 'quarantine',
     title: 'Held mail',
+    help: 'mail/held-mail.md',
     icon: 'pause',
     needs: 'held-list',
     load: async () => (await import('./pages/held/held-page.ts')).HeldPage,
@@ -39,6 +43,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'trace',
     title: 'Where is my mail?',
+    help: 'setup/console.md#find-a-message',
     icon: 'search',
     needs: 'trace-search',
     load: async () => (await import('./pages/trace/trace-page.ts')).TracePage,
@@ -46,6 +51,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'domains',
     title: 'Domains',
+    help: 'mail/domains-and-accounts.md',
     icon: 'globe',
     group: 'Mail',
     needs: 'domain-list',
@@ -54,6 +60,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'forwards',
     title: 'Forwards',
+    help: 'mail/domains-and-accounts.md',
     icon: 'forward',
     group: 'Mail',
     needs: 'forward-list',
@@ -62,6 +69,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'shared',
     title: 'Shared mailboxes',
+    help: 'mail/shared-mailboxes.md',
     icon: 'inbox',
     group: 'Mail',
     needs: 'shared-list',
@@ -70,6 +78,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'spam',
     title: 'Spam',
+    help: 'mail/spam.md',
     icon: 'shield',
     group: 'Mail',
     needs: 'spam-status',
@@ -78,6 +87,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'queue',
     title: 'Queue',
+    help: 'setup/console.md#change-the-queue',
     icon: 'clock',
     group: 'Mail',
     needs: 'queue-list',
@@ -86,6 +96,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'dmarc',
     title: 'DMARC reports',
+    help: 'mail/reports.md',
     icon: 'chart',
     group: 'Mail',
     needs: 'reports-summary',
@@ -94,6 +105,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'rules',
     title: 'Rules',
+    help: 'mail/rules.md',
     icon: 'filter',
     group: 'Policies',
     needs: 'rule-list',
@@ -102,6 +114,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'lists',
     title: 'Block and allow',
+    help: 'mail/block-and-allow.md',
     icon: 'shield',
     group: 'Policies',
     needs: 'block-list',
@@ -110,6 +123,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'retention',
     title: 'Retention',
+    help: 'mail/retention.md',
     icon: 'clock',
     group: 'Policies',
     needs: 'retention-list',
@@ -118,6 +132,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'legal-hold',
     title: 'Legal hold',
+    help: 'mail/legal-hold.md',
     icon: 'archive',
     group: 'Policies',
     needs: 'legal-hold-list',
@@ -126,6 +141,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'ediscovery',
     title: 'eDiscovery',
+    help: 'mail/ediscovery.md',
     icon: 'search',
     group: 'Policies',
     needs: 'ediscovery-search',
@@ -134,6 +150,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'senders',
     title: 'Senders',
+    help: 'applications/events.md#paused-senders',
     icon: 'mail',
     group: 'Bulk sending',
     needs: 'sender-list',
@@ -142,6 +159,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'suppressions',
     title: 'Suppressions',
+    help: 'applications/suppression.md',
     icon: 'filter',
     group: 'Bulk sending',
     needs: 'suppression-list',
@@ -150,6 +168,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'webhooks',
     title: 'Webhooks',
+    help: 'applications/webhooks.md',
     icon: 'forward',
     group: 'Bulk sending',
     needs: 'webhook-list',
@@ -158,6 +177,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'providers',
     title: 'Providers',
+    help: 'mail/shaping.md',
     icon: 'inbox',
     group: 'Bulk sending',
     needs: 'queue-providers',
@@ -166,6 +186,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'pools',
     title: 'IP pools',
+    help: 'mail/ip-pools.md',
     icon: 'cluster',
     group: 'Bulk sending',
     needs: 'pool-list',
@@ -174,6 +195,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'scheduled',
     title: 'Scheduled mail',
+    help: 'applications/scheduled-sending.md',
     icon: 'clock',
     group: 'Bulk sending',
     needs: 'scheduled-list',
@@ -182,6 +204,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'cluster',
     title: 'Cluster',
+    help: 'operate/cluster.md',
     icon: 'cluster',
     group: 'System',
     needs: 'cluster-status',
@@ -190,6 +213,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'backups',
     title: 'Backups',
+    help: 'operate/backup-and-restore.md',
     icon: 'archive',
     group: 'System',
     needs: 'backup-status',
@@ -198,6 +222,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'certificates',
     title: 'Certificates',
+    help: 'setup/certificates.md',
     icon: 'key',
     group: 'System',
     needs: 'certificate-list',
@@ -206,6 +231,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'logs',
     title: 'Logs',
+    help: 'monitor/logs.md',
     icon: 'list',
     group: 'System',
     needs: 'logs',
@@ -214,6 +240,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'settings',
     title: 'Settings',
+    help: 'reference/settings.md',
     icon: 'settings',
     group: 'System',
     needs: 'settings-describe',
@@ -222,6 +249,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'operators',
     title: 'Operators',
+    help: 'setup/operators.md',
     icon: 'shield',
     group: 'Access',
     needs: 'operator-list',
@@ -230,6 +258,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'directory',
     title: 'Directory',
+    help: 'setup/directory.md',
     icon: 'users',
     group: 'Access',
     needs: 'directory-status',
@@ -238,6 +267,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'audit',
     title: 'Audit log',
+    help: 'monitor/audit.md',
     icon: 'list',
     group: 'Access',
     needs: 'audit',
@@ -246,9 +276,14 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'security',
     title: 'Your sign-in',
+    help: 'setup/sign-in.md',
     icon: 'key',
     group: 'Access',
     needs: null,
     load: async () => (await import('./pages/security.ts')).SecurityPage,
   },
 ];
+
+/** Returns the pages of an operator who may call these endpoints. */
+export const pagesFor = (endpoints: readonly string[]): ConsolePage[] =>
+  consolePages.filter(({ needs }) => needs === null || [needs].flat().some((name) => endpoints.includes(name)));

@@ -112,6 +112,7 @@ function UserMenu(): VNode<any> {
     },
     { icon: 'restore', label: words.app.deleted, run: () => go({ view: 'deleted' }) },
     { icon: 'keyboard', label: words.app.keys.title, run: showKeyHelp },
+    { icon: 'info', label: words.app.help, run: () => window.open('/help/mail/using-webmail') },
     '-',
     { icon: 'signOut', label: words.app.signOut, run: signOut },
   ];

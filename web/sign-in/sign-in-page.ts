@@ -3,6 +3,7 @@ import { type ComponentChildren, h, type VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { Realm, SessionState } from '../../actors/admin/sign-in/shapes.ts';
 import { Button } from '../common/button.ts';
+import { helpLink } from '../common/help.ts';
 import { Brand } from '../common/shell.ts';
 import { ErrorNotice } from '../common/states.ts';
 import { canUsePasskeys } from './auth-client.ts';
@@ -67,6 +68,11 @@ export function SignInPage({ realm, state, problem, update, signOut }: SignInPag
 }
 
 const lockedOutHints: Readonly<Record<Realm, ComponentChildren>> = {
-  operator: ['Locked out? Run ', h('code', null, 'ringpost sign-in-link'), ' on a node.'],
+  operator: [
+    'Locked out? Run ',
+    h('code', null, 'ringpost sign-in-link'),
+    ' on a node. ',
+    helpLink('setup/console.md#open-it', 'Help'),
+  ],
   account: 'Forgot your password? Ask your administrator.',
 };

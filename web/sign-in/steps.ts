@@ -1,5 +1,5 @@
 /** The two steps of a sign-in. They appear on the sign-in page, and in the dialog that confirms a sensitive change. */
-import { Fragment, h, type VNode } from 'preact';
+import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Realm, SignedIn } from '../../actors/admin/sign-in/shapes.ts';
 import { Button } from '../common/button.ts';
@@ -20,6 +20,13 @@ interface FirstStepProps extends StepProps {
   readonly oidcLabel: string | null;
   readonly mayStay?: boolean;
 }
+
+/** The name of an operator can be an address too, so the form still accepts it. */
+const addressHint = (): ComponentChildren => [
+  'Use your operator name and its password. A mail account signs in at ',
+  h('a', { href: '/account' }, 'the account page'),
+  '.',
+];
 
 export function FirstStep({ realm, name: knownName, oidcLabel, mayStay, update }: FirstStepProps): VNode<any> {
   const [name, setName] = useState(knownName ?? '');
@@ -44,6 +51,7 @@ export function FirstStep({ realm, name: knownName, oidcLabel, mayStay, update }
         label: realm === 'operator' ? 'Name' : 'Email address',
         value: name,
         onChange: setName,
+        hint: realm === 'operator' && !isKnown && name.includes('@') ? addressHint() : undefined,
         input: {
           required: true,
           autocomplete: 'username',

@@ -98,7 +98,11 @@ interface FactSources {
   readonly mxOf?: (domain: string) => Promise<readonly string[] | null>;
 }
 
-async function factsOf(context: AdminContext, text: string, { nodes, mxOf }: FactSources = {}): Promise<DomainFacts> {
+export async function factsOf(
+  context: AdminContext,
+  text: string,
+  { nodes, mxOf }: FactSources = {},
+): Promise<DomainFacts> {
   const domain = parseDomain(text);
   const policy = await requireDomain(context, domain);
   const relayTo = policy.relay?.to ?? null;

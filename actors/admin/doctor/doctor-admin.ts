@@ -78,15 +78,18 @@ const domainsAtOnceMax = 32;
 const domainsNamedMax = 5;
 
 /** RFC 5321 §4.5.1 requires a postmaster, but a domain whose accounts all come from a directory gets none by itself. */
+export async function rejectsPostmaster(context: AdminContext, domain: string): Promise<boolean> {
+  const policy = await domainPolicy(context, domain);
+  if (policy === null || policy.postmaster !== null) return false;
+  const { addresses } = await query(context, localDomains.ref(domain), { kind: 'addresses', after: null, limit: 1 });
+  return addresses.length > 0 && !(await isDeliverable(context, addressIn('postmaster', domain), policy));
+}
+
 async function missingPostmasters(context: AdminContext, domains: readonly string[]): Promise<Advice[]> {
-  const isRejected = async (domain: string): Promise<boolean> => {
-    const policy = await domainPolicy(context, domain);
-    if (policy === null || policy.postmaster !== null) return false;
-    const { addresses } = await query(context, localDomains.ref(domain), { kind: 'addresses', after: null, limit: 1 });
-    return addresses.length > 0 && !(await isDeliverable(context, addressIn('postmaster', domain), policy));
-  };
   // A shard that is down must not hide the other facts.
-  const rejected = await mapBounded(domains, domainsAtOnceMax, (domain) => isRejected(domain).catch(falseIfTransient));
+  const rejected = await mapBounded(domains, domainsAtOnceMax, (domain) =>
+    rejectsPostmaster(context, domain).catch(falseIfTransient),
+  );
   const found = domains.filter((_, at) => rejected[at]);
   if (found.length === 0) return [];
   const more = found.length > domainsNamedMax ? ` and ${found.length - domainsNamedMax} more` : '';

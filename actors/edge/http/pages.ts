@@ -44,6 +44,7 @@ export async function makePages(
   const apps: readonly Routes[] = [
     adminNetworkGuard(config.adminNetworks),
     ...(await routes({ ...apiContext, logins, node, commands, log })),
+    routesOnFirstUse(['/help/*'], async () => (await import('./help/help-app.ts')).helpApp(apiContext.clock)),
     // Last, because they answer the paths that are left.
     webApp(core),
     routesOnFirstUse(['/v1/*', '/openapi.json'], async () => (await import('./v1/api.ts')).apiApp(apiContext, version)),

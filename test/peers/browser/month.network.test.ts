@@ -12,6 +12,7 @@ import { enterOwnNetwork } from '../own-network.ts';
 import { mailFlowTasks } from './month/mail-flow.ts';
 import { heldMailTasks } from './month/held-mail.ts';
 import { check, type Office, startOffice, type Task } from './month/office.ts';
+import { overviewTasks } from './month/overview.ts';
 import { peopleTasks } from './month/people.ts';
 import { policyTasks } from './month/policies.ts';
 import { serverTasks } from './month/server.ts';
@@ -26,6 +27,7 @@ const tasks: readonly Task[] = [
   ...mailFlowTasks,
   ...policyTasks,
   ...serverTasks,
+  ...overviewTasks,
 ];
 
 const month = [

@@ -31,6 +31,10 @@ export async function assertWebFiles(get: (path: string) => Response | Promise<R
   }
   for (const library of ['preact', 'preact/hooks', 'uplot', 'uqr'])
     assert.ok(paths.has(`/web/lib/${library}.js`), library);
+  for (const path of ['/help', '/help/images/console.png', '/web/help/manual.css']) {
+    const response = await get(path);
+    assert.ok(response.ok && (await response.text()) !== '', path);
+  }
   return [...paths];
 }
 

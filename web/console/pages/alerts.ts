@@ -1,5 +1,5 @@
 /** The alerts of the overview, and their silences. */
-import { h, type VNode } from 'preact';
+import { Fragment, h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AlertsOverview, ShownAlert, ShownSilence } from '../../../actors/operations/alerts/overview.ts';
 import { admin } from '../../common/api.ts';
@@ -7,13 +7,14 @@ import { Button } from '../../common/button.ts';
 import { FormDialog } from '../../common/dialog.ts';
 import { SelectField, TextField } from '../../common/form.ts';
 import { capitalized, formatRelative } from '../../common/format.ts';
-import { Icon } from '../../common/icons.ts';
+import { helpLink } from '../../common/help.ts';
 import { Badge, Card } from '../../common/layout.ts';
 import { loaded, Notice } from '../../common/states.ts';
 import { toast } from '../../common/toast.ts';
-import { useLoad } from '../../common/use-load.ts';
+import type { Load } from '../../common/use-load.ts';
 import { useWhoami } from '../whoami.ts';
 import { problemItem } from './cluster-status.ts';
+import { PlaceButton, placeOfAlert } from './health/places.ts';
 
 const durations = [
   { value: '3600000', label: '1 hour' },
@@ -24,17 +25,18 @@ const durations = [
 
 const nameOf = ({ alert, node }: ShownAlert | ShownSilence): string => (node ? `${alert} on ${node}` : alert);
 
-export function Alerts(): VNode<any> {
+export function Alerts({ load }: { readonly load: Load<AlertsOverview> }): VNode<any> {
   const maySilence = useWhoami().may('alerts-silence');
-  const load = useLoad(() => admin<AlertsOverview>('alerts-list'), [], { everyMs: 10_000 });
   const [silencing, setSilencing] = useState<ShownAlert | null>(null);
   const alertItem = (alert: ShownAlert): VNode<any> => {
     const isFiring = alert.state === 'firing';
     const tone = !isFiring ? 'neutral' : alert.severity === 'critical' ? 'bad' : 'warning';
-    const detail = `${nameOf(alert)}, began ${formatRelative(alert.startedAt)}. ${capitalized(alert.fix)}`;
+    const detail = `${nameOf(alert)}, began ${formatRelative(alert.startedAt)}.`;
     const silence = { isSmall: true, label: `Silence ${nameOf(alert)}`, onClick: () => setSilencing(alert) };
     return problemItem(tone, alert.summary, detail, [
       h(Badge, { tone }, alert.isSilenced ? 'Silenced' : capitalized(isFiring ? alert.severity : 'pending')),
+      h(PlaceButton, { place: placeOfAlert(alert.alert) }),
+      helpLink(`troubleshooting.md#${alert.alert.toLowerCase()}`, 'What to do'),
       maySilence && !alert.isSilenced && h(Button, silence, 'Silence'),
     ]);
   };
@@ -52,19 +54,26 @@ export function Alerts(): VNode<any> {
     );
   };
   return h(
-    'div',
+    Fragment,
     null,
     loaded(load, ({ alerts, silences, receivers, missingNodes }) => {
       const failing = receivers.flatMap(({ receiver, error }) =>
-        error === null ? [] : problemItem('warning', `Notifications do not reach ${receiver}`, error),
+        error === null
+          ? []
+          : problemItem(
+              'warning',
+              `Notifications do not reach ${receiver}`,
+              error,
+              h(PlaceButton, { place: { page: 'settings', rest: '?q=alerts.' } }),
+            ),
       );
       const items = [...alerts.map(alertItem), ...failing, ...silences.map(silenceItem)];
-      if (items.length > 0) return h(Card, { title: 'Alerts' }, h('ul', { class: 'items' }, items));
+      if (items.length > 0) return h(Card, { title: 'Alerts' }, h('ul', { class: 'items findings' }, items));
       if (missingNodes.length > 0) {
         const text = `No alerts are firing, but ${missingNodes.join(', ')} could not be checked.`;
         return h(Notice, { tone: 'warning' }, text);
       }
-      return h('p', { class: 'row all-clear' }, h(Icon, { name: 'check' }), 'No alerts are firing.');
+      return null;
     }),
     silencing && h(SilenceDialog, { alert: silencing, onDone: load.reload, onClose: () => setSilencing(null) }),
   );

@@ -3,6 +3,7 @@ import { type ComponentChildren, h, type VNode } from 'preact';
 import type { ClusterStatus } from '../../../cluster/admin/endpoints.ts';
 import { admin } from '../../common/api.ts';
 import { capitalized } from '../../common/format.ts';
+import { withHelpLinks } from '../../common/help.ts';
 import { Icon } from '../../common/icons.ts';
 import type { Tone } from '../../common/layout.ts';
 import { type Load, useLoad } from '../../common/use-load.ts';
@@ -23,7 +24,7 @@ export function problemItem(tone: Tone, title: string, detail: string, actions?:
     'li',
     { class: tone },
     h(Icon, { name: tone === 'neutral' ? 'clock' : 'alert' }),
-    h('div', null, h('strong', null, title), h('small', { class: 'muted' }, capitalized(detail))),
+    h('div', null, h('strong', null, title), h('small', { class: 'muted' }, withHelpLinks(capitalized(detail)))),
     actions,
   );
 }

@@ -13,6 +13,7 @@ import type * as directory from '../../../actors/admin/directory-sync/sync-admin
 import type { directoryTest } from '../../../actors/admin/directory-sync/test.ts';
 import type * as dns from '../../../actors/admin/dns/dns.ts';
 import type { doctorCluster, doctorFilters } from '../../../actors/admin/doctor/doctor-admin.ts';
+import type { domainHealth } from '../../../actors/admin/doctor/domain-health.ts';
 import type * as dkim from '../../../actors/admin/domain/dkim.ts';
 import type * as domain from '../../../actors/admin/domain/domain.ts';
 import type { ediscoverySearch } from '../../../actors/admin/ediscovery/ediscovery-admin.ts';
@@ -104,6 +105,7 @@ interface Endpoints {
   'doctor-cluster': typeof doctorCluster;
   'doctor-filters': typeof doctorFilters;
   'domain-add': typeof domain.domainAdd;
+  'domain-health': typeof domainHealth;
   'domain-list': typeof domain.domainList;
   'domain-remove': typeof domain.domainRemove;
   'domain-set': typeof domain.domainSet;

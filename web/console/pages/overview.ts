@@ -1,18 +1,17 @@
-/** The first page: the health of the cluster, its alerts, and the history of its KPIs. */
+/** The first page: what needs attention, and below it the history of the KPIs. */
 import { Fragment, h, type VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Kpis, StatsReport } from '../../../actors/admin/stats/report.ts';
 import { admin } from '../../common/api.ts';
-import { capitalized, formatBytes, formatCount, formatDuration, formatNumber } from '../../common/format.ts';
+import { formatBytes, formatDuration, formatNumber } from '../../common/format.ts';
 import { Page, Stat, Tabs } from '../../common/layout.ts';
 import { Link, useQuery } from '../../common/router.ts';
 import { loaded, Notice } from '../../common/states.ts';
 import { useLoad } from '../../common/use-load.ts';
 import { Chart, type Line } from '../chart.ts';
 import { useWhoami } from '../whoami.ts';
-import { Alerts } from './alerts.ts';
-import { useClusterStatus, verdictOf } from './cluster-status.ts';
 import { call } from './endpoints.ts';
+import { Health } from './health/health.ts';
 
 const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
 
@@ -99,47 +98,38 @@ function diskShare({ diskFreeBytes, diskSizeBytes }: Kpis['levels']): number | n
 
 export function OverviewPage(): VNode<any> {
   const { may } = useWhoami();
-  const [chosen, choose] = useQuery('period', '1h');
-  const period = periods.find(({ value }) => value === chosen) ?? periods[1];
-  const load = useLoad(period.load, [period], { everyMs: period.everyMs });
-  const overall = load.value?.cluster?.overall ?? null;
   return h(
     Page,
-    {
-      title: 'Overview',
-      actions: h(Tabs, { label: 'Period', value: period.value, options: periods, onChange: choose }),
-    },
-    h('div', { class: 'stats' }, may('cluster-status') && h(ClusterStat, null), figures(overall)),
-    may('alerts-list') && h(Alerts, null),
+    { title: 'Overview' },
+    h(Health, null),
     may('held-list') && h(HeldMail, null),
-    may('doctor-cluster') && h(Advice, null),
-    loaded(load, (report) => h(Charts, { report })),
+    may('stats') && h(Traffic, null),
   );
 }
 
-/** Shows nothing after an error, which the other parts of the page report. */
-function Advice(): VNode<any> | null {
-  const advice = useLoad(() => call('doctor-cluster', {}), []).value?.advice ?? [];
-  if (advice.length === 0) return null;
-  const lines = advice.map(({ code, what, fix }) =>
-    h('p', { key: code }, h('strong', null, `${capitalized(what)}. `), `${capitalized(fix)}.`),
+function Traffic(): VNode<any> {
+  const [chosen, choose] = useQuery('period', '1h');
+  const period = periods.find(({ value }) => value === chosen) ?? periods[1];
+  const load = useLoad(period.load, [period], { everyMs: period.everyMs });
+
+  return h(
+    Fragment,
+    null,
+    h(
+      'div',
+      { class: 'heading' },
+      h('h2', null, 'Traffic'),
+      h(Tabs, { label: 'Period', value: period.value, options: periods, onChange: choose }),
+    ),
+    h('div', { class: 'stats' }, figures(load.value?.cluster?.overall ?? null)),
+    loaded(load, (report) => h(Charts, { report })),
   );
-  return h(Notice, null, lines);
 }
 
 function HeldMail(): VNode<any> | null {
   const held = useLoad(() => call('held-list', { limit: 1 }), [], { everyMs: minuteMs }).value?.rows ?? [];
   if (held.length === 0) return null;
   return h(Notice, null, 'Mail to a group waits for a decision. ', h(Link, { href: '/console/held' }, 'Review it'));
-}
-
-function ClusterStat(): VNode<any> {
-  const { value: status, error } = useClusterStatus(5_000);
-  if (status === undefined || error !== null) return h(Stat, { label: 'Cluster', value: error ? 'Unknown' : '–' });
-  const { alive, total } = status.nodeCounts;
-  const { text, tone } = verdictOf(status);
-  const detail = h(Link, { href: '/console/cluster' }, `${alive} of ${formatCount(total, 'node')} up`);
-  return h(Stat, { label: 'Cluster', value: text, tone, detail });
 }
 
 function figures(kpis: Kpis | null): VNode<any>[] {

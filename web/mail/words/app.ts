@@ -11,6 +11,7 @@ export const app = {
   deleted: 'Recently deleted',
   search: 'Search',
   settings: 'Settings',
+  help: 'Help',
   account: 'Account',
   notificationsOn: 'Turn on notifications',
   notificationsOff: 'Turn off notifications',

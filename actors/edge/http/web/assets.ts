@@ -34,6 +34,7 @@ const libraries: Readonly<Record<string, string>> = {
 const contentTypes = {
   js: 'text/javascript; charset=utf-8',
   css: 'text/css; charset=utf-8',
+  html: 'text/html; charset=utf-8',
   svg: 'image/svg+xml',
   png: 'image/png',
 } as const;

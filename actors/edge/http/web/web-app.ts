@@ -69,13 +69,13 @@ export function webApp(core: Pick<CoreApi, 'query'>): Hono {
 
 const appBody = '<noscript>This page needs JavaScript.</noscript><div id="app"></div>';
 
-export const documentOf = (head: readonly string[], body = appBody): string => `<!doctype html>
+export const documentOf = (head: readonly string[], body = appBody, titleHtml = 'Ringpost'): string => `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="robots" content="noindex">
-<title>Ringpost</title>
+<title>${titleHtml}</title>
 <link rel="icon" href="/web/logo.svg">
 ${head.join('\n')}
 </head>

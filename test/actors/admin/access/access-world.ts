@@ -44,7 +44,7 @@ export interface AccessWorld {
   stop(): Promise<void>;
 }
 
-export async function accessWorld(): Promise<AccessWorld> {
+export async function accessWorld(dnsServers: readonly string[] = []): Promise<AccessWorld> {
   const segments = new Segments(await mkdtemp(join(tmpdir(), 'ringpost-access-')));
   const log = (entries: readonly LogEntry[]): void =>
     segments.append(1, Buffer.from(entries.map(({ line }) => `${line}\n`).join('')));
@@ -56,6 +56,7 @@ export async function accessWorld(): Promise<AccessWorld> {
   const admin = await adminWorld(
     { [topic]: search },
     {
+      dnsServers,
       onEvents(events) {
         const entries: LogEntry[] = [];
         lines.ofTurn(events, entries);

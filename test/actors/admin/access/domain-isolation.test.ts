@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';
 import { DomainView } from '../../../../actors/admin/access/domain-view.ts';
+import { type FakeDns, startFakeDns } from '../../../../drill/harness/fake-dns.ts';
 import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { MailEventLines } from '../../../../actors/operations/mail-log/events.ts';
 import {
@@ -105,6 +106,7 @@ function namedRequests(domain: string, address: string): Request[] {
 }
 
 void describe('a domain admin', () => {
+  let dns: FakeDns;
   let world: AccessWorld;
   let [own, other] = [] as unknown as [Tenant, Tenant];
   /** Messages that concern both domains. */
@@ -125,7 +127,8 @@ void describe('a domain admin', () => {
   }
 
   before(async () => {
-    world = await accessWorld();
+    dns = await startFakeDns();
+    world = await accessWorld([dns.address]);
     [own, other] = [await addTenant(world, 'alpha'), await addTenant(world, 'zebra')];
     const local = (name: string, args: object) => world.call(localCaller, name, args);
     await local('address-add', newAlias('link@alpha.example', other.user));
@@ -156,10 +159,11 @@ void describe('a domain admin', () => {
     const itemIds = rows.map(({ itemId }: any) => itemId);
     canaries = ['zebra', accountId, mailboxId, other.token.id, report.id, ...other.mailIds, ...itemIds];
   });
-  after(() => world.stop());
+  after(() => Promise.all([world.stop(), dns.stop()]));
 
   void test('lists show its own data and nothing of the other domain', async () => {
     const lists: readonly (readonly [string, object, RegExp])[] = [
+      ['domain-health', {}, /"domainCount":1,/],
       ['domain-list', {}, /alpha\.example/],
       ['account-list', page, /alpha person/],
       ['account-search', {}, /alpha-alias/],

@@ -9,7 +9,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   ['admin support observer domain-admin none', 'whoami own-password-set'],
   [
     'admin support observer domain-admin',
-    `domain-list domain-show domain-recipients dkim-list dns-records dns-check reports-list reports-summary reports-show
+    `domain-health domain-list domain-show domain-recipients dkim-list dns-records dns-check reports-list reports-summary reports-show
      account-list account-list-removed account-search account-show account-send-as account-limit address-list token-list app-password-list ses-resource-list
      account-session-list account-second-factor-show sender-list forward-list shared-list shared-show mailbox-index
      queue-list queue-show queue-in-doubt queue-domains trace trace-search logs`,

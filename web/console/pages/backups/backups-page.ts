@@ -1,6 +1,7 @@
 /** The state of the backup schedule, its latest runs and its settings. */
 import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
 import { capitalized, formatDuration, formatRelative, Time } from '../../../common/format.ts';
+import { withHelpLinks } from '../../../common/help.ts';
 import { Badge, Card, Page, Stat } from '../../../common/layout.ts';
 import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
@@ -61,7 +62,7 @@ function figures({
 function findings(status: Status): ComponentChildren {
   const notices = (tone: 'bad' | 'warning', found: Status['problems']) =>
     found.map(({ what, cure }) =>
-      h(Notice, { tone }, h('strong', null, `${capitalized(what)}.`), h('p', null, capitalized(cure))),
+      h(Notice, { tone }, h('strong', null, `${capitalized(what)}.`), h('p', null, withHelpLinks(capitalized(cure)))),
     );
   const unscheduled = 'Backups are not scheduled. The schedule starts when backup.target and backup.every are set.';
   return [

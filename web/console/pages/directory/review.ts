@@ -3,6 +3,7 @@ import { type ComponentChildren, h } from 'preact';
 import type { Loss, Warning } from '../../../../actors/operations/directory-review/protocol.ts';
 import { Button } from '../../../common/button.ts';
 import { capitalized, formatCount, Time } from '../../../common/format.ts';
+import { withHelpLinks } from '../../../common/help.ts';
 import { Card } from '../../../common/layout.ts';
 import type { Column } from '../../../common/table.ts';
 import { call, useMay } from '../endpoints.ts';
@@ -85,7 +86,7 @@ export function WarningsCard(props: {
       title: 'Entry',
       cell: ({ subject, source, atMs }) => twoLines(subject, [`${sourceNames[source]}, `, h(Time, { at: atMs })]),
     },
-    { title: 'Warning', cell: ({ what, fix }) => twoLines(what, capitalized(fix)) },
+    { title: 'Warning', cell: ({ what, fix }) => twoLines(what, withHelpLinks(capitalized(fix))) },
     {
       title: 'Actions',
       kind: 'actions',

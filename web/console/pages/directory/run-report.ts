@@ -2,6 +2,7 @@
 import { type ComponentChildren, h, type VNode } from 'preact';
 import type { Change, Counts, Problem, RunReport } from '../../../../actors/operations/directory-sync/protocol.ts';
 import { capitalized, formatCount, formatDuration, formatNumber, Time } from '../../../common/format.ts';
+import { withHelpLinks } from '../../../common/help.ts';
 import { Badge, Card } from '../../../common/layout.ts';
 import { Notice } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
@@ -40,7 +41,8 @@ export const explanation = (
   problem: string,
   fix?: string | null,
   more?: ComponentChildren,
-): VNode<any> => h(Notice, { tone }, h('strong', null, problem), fix && h('p', null, capitalized(fix)), more);
+): VNode<any> =>
+  h(Notice, { tone }, h('strong', null, problem), fix && h('p', null, withHelpLinks(capitalized(fix))), more);
 
 export function Paged<Row>(props: {
   readonly label: string;
@@ -74,7 +76,7 @@ export function ReportCard(props: {
   const { options, outcome, error, people, groups, changes, problems, waiting } = report;
   const problemColumns: readonly Column<Problem>[] = [
     { title: 'Entry', cell: ({ subject }) => subject },
-    { title: 'Problem and fix', cell: ({ what, fix }) => twoLines(what, capitalized(fix)) },
+    { title: 'Problem and fix', cell: ({ what, fix }) => twoLines(what, withHelpLinks(capitalized(fix))) },
     {
       title: 'Actions',
       kind: 'actions',

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import { Dialog, showDialog } from '../../../common/dialog.ts';
 import { Form, TextField } from '../../../common/form.ts';
 import { capitalized, formatBytes } from '../../../common/format.ts';
+import { withHelpLinks } from '../../../common/help.ts';
 import { Badge, Facts } from '../../../common/layout.ts';
 import { loaded } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
@@ -24,7 +25,7 @@ function resultView({ steps, person }: Test): ComponentChildren {
   const columns: readonly Column<Test['steps'][number]>[] = [
     { title: 'Step', cell: ({ step, url }) => twoLines(capitalized(step), hasSeveral && url) },
     { title: 'Result', cell: ({ result }) => h(Badge, { tone: results[result].tone }, results[result].text) },
-    { title: 'Finding and fix', cell: ({ text, fix }) => twoLines(text, fix && capitalized(fix)) },
+    { title: 'Finding and fix', cell: ({ text, fix }) => twoLines(text, fix && withHelpLinks(capitalized(fix))) },
   ];
   return [
     table({ label: 'Steps', columns, rows: steps, keyOf: (step) => String(steps.indexOf(step)), empty: null }),

@@ -2,6 +2,7 @@
 import { h, type VNode } from 'preact';
 import { Button, Copyable } from '../../../common/button.ts';
 import { capitalized, formatCount } from '../../../common/format.ts';
+import { withHelpLinks } from '../../../common/help.ts';
 import { Badge, Card } from '../../../common/layout.ts';
 import { ErrorNotice, loaded, Notice } from '../../../common/states.ts';
 import { useLoad } from '../../../common/use-load.ts';
@@ -20,7 +21,12 @@ const states = {
   unknown: { tone: 'warning', text: 'Unknown' },
 } as const;
 
-function recordView({ type, name, value, why, isNeeded, state, found = [], cure }: Shown): VNode<any> {
+/** The zone is complete without a PTR record, but many receivers reject mail without one. */
+const isRequired = ({ isNeeded, purpose }: Shown): boolean => isNeeded || purpose === 'ptr';
+
+function recordView(record: Shown): VNode<any> {
+  const { type, name, value, why, state, found = [], cure } = record;
+  const isNeeded = isRequired(record);
   const { tone, text } = state === undefined ? ({ tone: 'neutral', text: 'Not checked' } as const) : states[state];
   // For a missing record the fix only repeats the record.
   const fix = state === 'differs' || state === 'unknown' || type === 'PTR' ? cure : null;
@@ -43,12 +49,12 @@ function recordView({ type, name, value, why, isNeeded, state, found = [], cure 
     found.length > 0 &&
       (state !== 'published' || value === null) &&
       h('small', null, 'Found: ', h('code', null, found.join(', '))),
-    fix != null && h('small', { class: 'wraps' }, capitalized(withClickPaths(fix))),
+    fix != null && h('small', { class: 'wraps' }, withHelpLinks(capitalized(withClickPaths(fix)))),
   );
 }
 
 function verdictOf({ records }: Answer<'dns-check'>): VNode<any> {
-  const open = records.filter(({ isNeeded, state }) => isNeeded && state !== 'published').length;
+  const open = records.filter((record) => isRequired(record) && record.state !== 'published').length;
   if (open === 0) return h(Notice, { tone: 'good' }, 'All required records are published.');
   const text = `${formatCount(open, 'required record is', 'required records are')} not confirmed yet. This page checks again every ${recheckMs / 1000} seconds.`;
   return h(Notice, { tone: 'warning' }, text);
@@ -66,8 +72,8 @@ export function DnsRecords({ domain }: { readonly domain: string }): VNode<any> 
     loaded(planned, (unchecked) => {
       const { notes } = check.value ?? unchecked;
       const records: readonly Shown[] = check.value?.records ?? unchecked.records;
-      const required = records.filter(({ isNeeded }) => isNeeded);
-      const optional = records.filter(({ isNeeded }) => !isNeeded);
+      const required = records.filter(isRequired);
+      const optional = records.filter((record) => !isRequired(record));
       return [
         h('ul', { class: 'records', 'aria-label': 'Required records' }, required.map(recordView)),
         optional.length > 0 &&

@@ -1,6 +1,7 @@
 /** A table of settings with their help texts, and the dialog that changes one. The backup page uses it too. */
 import { type ComponentChildren, h } from 'preact';
 import { formatTime } from '../../../common/format.ts';
+import { withHelpLinks } from '../../../common/help.ts';
 import { Badge } from '../../../common/layout.ts';
 import { type Column, table } from '../../../common/table.ts';
 import { toast } from '../../../common/toast.ts';
@@ -16,7 +17,7 @@ export async function editSetting({ key, text, does, allowed, defaultText, isSec
     : { autocapitalize: 'off', autocomplete: 'off' };
   const saved = await askForm({
     title: key,
-    text: does,
+    text: withHelpLinks(does),
     submitLabel: 'Save',
     fields: {
       value: {
@@ -65,7 +66,7 @@ export function settingTable(
   onChange: (() => void) | null,
 ): ComponentChildren {
   const columns: Column<Setting>[] = [
-    { title: 'Setting', cell: ({ key, does }) => twoLines(h('strong', null, key), does) },
+    { title: 'Setting', cell: ({ key, does }) => twoLines(h('strong', null, key), withHelpLinks(does)) },
     { title: 'Value', cell: valueCell },
   ];
   if (onChange !== null) {

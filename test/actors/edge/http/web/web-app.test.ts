@@ -2,14 +2,18 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { brotliDecompressSync, gunzipSync } from 'node:zlib';
-import { joinRoutes } from '../../../../../actors/edge/http/on-first-use.ts';
+import { helpApp } from '../../../../../actors/edge/http/help/help-app.ts';
+import { joinRoutes, routesOnFirstUse } from '../../../../../actors/edge/http/on-first-use.ts';
 import { webApp } from '../../../../../actors/edge/http/web/web-app.ts';
 import { webmailApp } from '../../../../../actors/edge/http/web/webmail-app.ts';
+import { systemClock } from '../../../../../runtime/base/clock.ts';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
 import { assertWebFiles } from '../../../../process/bin/web-files.ts';
 
+const help = () => routesOnFirstUse(['/help/*'], () => helpApp(systemClock));
+
 function appWith(settings: () => Promise<object>) {
-  const routes = joinRoutes([webmailApp, webApp].map((make) => make({ query: settings } as never)));
+  const routes = joinRoutes([help, webmailApp, webApp].map((make) => make({ query: settings } as never)));
   return {
     request: (path: string, init?: RequestInit) => routes.request(path, init, { client: { isEncrypted: false } }),
   };

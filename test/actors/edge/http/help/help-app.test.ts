@@ -1,0 +1,145 @@
+// Tier: heavy
+import assert from 'node:assert/strict';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { helpApp } from '../../../../../actors/edge/http/help/help-app.ts';
+import { manualFiles, sectionsOf } from '../../../../../actors/edge/http/help/manual.ts';
+import { resultsPage, sectionRenderer } from '../../../../../actors/edge/http/help/render.ts';
+import { search, searchIndex } from '../../../../../actors/edge/http/help/search.ts';
+import { routesOnFirstUse } from '../../../../../actors/edge/http/on-first-use.ts';
+import { type Clock, systemClock } from '../../../../../runtime/base/clock.ts';
+import { withHelpLinks } from '../../../../../web/common/help.ts';
+
+const root = join(import.meta.dirname, '../../../../..');
+
+function clientOf(after: Clock['after']) {
+  const app = routesOnFirstUse(['/help/*'], () => helpApp({ ...systemClock, after }));
+  return async (path: string, address = '192.0.2.1') => await app.request(path, {}, { client: { address } });
+}
+
+const get = clientOf((_, wake) => {
+  queueMicrotask(wake);
+  return () => undefined;
+});
+
+const pages = new Map<string, string>();
+
+async function textAt(path: string): Promise<string> {
+  if (!pages.has(path)) {
+    const response = await get(path);
+    assert.equal(response.status, 200, path);
+    pages.set(path, await response.text());
+  }
+  return pages.get(path)!;
+}
+
+async function assertExists(href: string, from: string): Promise<void> {
+  const [path, anchor] = href.split('#');
+  const html = await textAt(path || from);
+  assert.ok(anchor === undefined || html.includes(` id="${anchor}"`), `${from} links to ${href}`);
+}
+
+void test('help: every link, anchor and picture of every page leads somewhere, and nothing loads from outside', async () => {
+  for (const [url, file] of await manualFiles()) {
+    if (file.startsWith('images/')) continue;
+    const html = await textAt(url);
+    assert.doesNotMatch(html, /<script|<style|&lt;!-- (?:not )?run|<p>\|/, url);
+    for (const [, tag, href = ''] of html.matchAll(/<(\w+) [^>]*?(?:href|src)="([^"]*)"/g)) {
+      if (!href.startsWith('/web/') && !(tag === 'a' && href.startsWith('http'))) await assertExists(href, url);
+    }
+  }
+  assert.ok(pages.has('/help/images/console.png'));
+});
+
+void test('help: the targets in pages and in messages exist', async () => {
+  let count = 0;
+  for (const file of globSync('{web,actors,app,cluster,runtime}/**/*.ts', { cwd: root })) {
+    const pattern = file.startsWith('web/')
+      ? /(?<=')[\w/-]+\.md[#\w-]*(?=')|(?<='\/help\/)[#\w/-]+/g
+      : /(?<![\w/]docs\/)(?<=docs\/)[\w/-]+\.md(?:#[\w-]+)?/g;
+    for (const [target] of readFileSync(join(root, file), 'utf8').matchAll(pattern)) {
+      await assertExists(`/help/${target.replace('.md', '')}`, file);
+      count++;
+    }
+  }
+  assert.ok(count > 50);
+});
+
+void test('help: a file name in a message becomes a link, unless it is part of another path', () => {
+  const [before, link, after] = withHelpLinks('See docs/mail/spam.md#dns-block-lists. Not /srv/docs/a.md.') as any[];
+  assert.deepEqual(
+    [before, link.props.href, after],
+    ['See ', '/help/mail/spam#dns-block-lists', '. Not /srv/docs/a.md.'],
+  );
+});
+
+void test('help: only the manual is served, also by its file names, and no page may run a script', async () => {
+  for (const path of ['/help/..%2fREADME.md', '/help/package.json', '/help/mail', '/help/%', '/help//example.org'])
+    assert.equal((await get(path)).status, 404, path);
+  assert.equal((await get('/help/docs/mail/spam.md')).headers.get('location'), '/help/mail/spam');
+  assert.equal((await get('/help/')).headers.get('location'), '/help');
+
+  for (const path of ['/help', '/help/none', '/help/search?q=spam', '/help/images/scaling.svg'])
+    assert.match((await get(path)).headers.get('content-security-policy')!, /^default-src 'none'; script-src 'none'/);
+});
+
+void test('help: repeated headings get their own anchors, and code and markup stay text', () => {
+  const sections = sectionsOf('# `a.b` c\n```sh\n# comment\n```\n## Undo\n<b>x</b> ann@example.org\n## Undo\n<div>\n');
+  assert.deepEqual(
+    sections.map(({ anchor }) => anchor),
+    ['ab-c', 'undo', 'undo-1'],
+  );
+  assert.doesNotMatch(sections.map(sectionRenderer('a.md')).join(''), /<b>|<div>|mailto/);
+});
+
+void test('help: the search finds tasks, keys and parts of keys', async () => {
+  const index = await searchIndex();
+  for (const [query, url] of Object.entries({
+    'How do I add a person?': '/help/setup/console#add-a-person',
+    'mailbox.keepDeleted': '/help/reference/settings#mailboxkeepdeleted',
+    KEEPDELETED: '/help/reference/settings#mailboxkeepdeleted',
+    'draining nodes': '/help/setup/console#drain-a-node',
+  }))
+    assert.ok(
+      search(index, query)
+        .hits.slice(0, 3)
+        .some((hit) => hit.url === url),
+      query,
+    );
+
+  assert.deepEqual(search(index, 'zzzzqq').hits, []);
+  assert.deepEqual([search(index, 'spam zzzzqq').isPartial, search(index, 'spam').isPartial], [true, false]);
+});
+
+void test('help: any query is answered, and stays text', async () => {
+  const property = fc.asyncProperty(fc.string(), async (typed) => {
+    const text = `"><u>${typed} word`;
+    const results = search([{ url: '/help', page: text, title: text, text, weight: 1 }], text);
+    assert.equal(results.hits[0]?.excerpt.join(''), text);
+    assert.doesNotMatch(await resultsPage(text, results), /<u>/);
+  });
+  await fc.assert(property, { seed: 1 });
+});
+
+void test('help: searches take turns, and one client cannot take them all', async () => {
+  const pauses: (() => void)[] = [];
+  const paced = clientOf((_, wake) => {
+    pauses.push(wake);
+    return () => undefined;
+  });
+  const ask = async (address: string): Promise<number> => (await paced('/help/search?q=spam', address)).status;
+  assert.equal(await ask('192.0.2.1'), 200);
+
+  const own = Array.from({ length: 5 }, () => ask('192.0.2.1'));
+  assert.equal(await own[4], 429);
+  const others = Array.from({ length: 29 }, (_, at) => ask(`198.51.100.${at}`));
+  assert.equal(await others[28], 429);
+
+  for (const waiting of [...own.slice(0, 4), others[0]]) {
+    assert.equal(pauses.length, 1);
+    pauses.pop()!();
+    assert.equal(await waiting, 200);
+  }
+});

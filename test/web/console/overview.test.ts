@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { BackupOverview, BackupStatus } from '../../../runtime/node/backup-port.ts';
+import { backupFindings, domainFindings, verdictOf } from '../../../web/console/pages/health/findings.ts';
+
+function backups(ageDays: number | null, isScheduled: boolean, ...codes: string[]): BackupStatus {
+  const lastBackup = ageDays === null ? null : { ageMs: ageDays * 86_400_000 };
+  const problems = codes.map((code) => ({ code, what: '', cure: '', nodes: [], shards: [] }));
+  return { summary: { isScheduled, lastBackup } as BackupOverview, line: '', problems, warnings: [] };
+}
+
+void test('overview: only a recent backup without a problem is healthy', () => {
+  const cases = {
+    Healthy: [backups(1, false), backups(7, true), { ...backups(null, false), second: backups(0, true) }],
+    'Needs attention': [
+      backups(null, true),
+      backups(null, false),
+      backups(3, false),
+      backups(8, true),
+      backups(0, true, 'backupFailed'),
+      backups(0, true, 'codeOfALaterRelease'),
+    ],
+    Unknown: [
+      null,
+      { ...backups(0, true), summary: null },
+      { ...backups(0, true), second: { summary: null, line: '' } },
+    ],
+  };
+  for (const [verdict, states] of Object.entries(cases))
+    for (const state of states) assert.equal(verdictOf(backupFindings(state)).value, verdict, JSON.stringify(state));
+});
+
+void test('overview: domains are healthy only when all are checked', () => {
+  const verdict = (pendingCount: number, ...codes: any[]): string => {
+    const faults = codes.map((code) => ({ code, count: 1, domains: ['example.org'] }));
+    return verdictOf(domainFindings({ domainCount: 2, pendingCount, faults })).value;
+  };
+  assert.deepEqual([verdict(0, 'relaySpf'), verdict(1), verdict(0, 'unverified')], ['Healthy', 'Checking…', 'Unknown']);
+  for (const code of ['mx', 'spf', 'dkim', 'dmarc', 'ptr', 'unsigned', 'codeOfALaterRelease'])
+    assert.equal(verdict(1, 'unverified', code), 'Needs attention', code);
+});
