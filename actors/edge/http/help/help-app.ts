@@ -21,7 +21,8 @@ const headers = headersWith({
   'form-action': "'self'",
 });
 
-const searchPauseMs = 100;
+/** About ten times as long as the slowest search. */
+const searchPauseMs = 250;
 const searchesWaitingMax = 32;
 const searchesPerClientMax = 4;
 

@@ -38,7 +38,7 @@ function useCheck<Value>(
   const isAllowed = useWhoami().may(endpoint);
   const load = useLoad(async () => (isAllowed ? await ask() : undefined), [isAllowed], { everyMs });
 
-  return isAllowed ? load : null;
+  return isAllowed ? (load as Load<Value>) : null;
 }
 
 /** Asks for new results when the page opens and on request. It asks more often while domains wait for their check. */

@@ -9,6 +9,7 @@ import { manualFiles, sectionsOf } from '../../../../../actors/edge/http/help/ma
 import { resultsPage, sectionRenderer } from '../../../../../actors/edge/http/help/render.ts';
 import { search, searchIndex } from '../../../../../actors/edge/http/help/search.ts';
 import { routesOnFirstUse } from '../../../../../actors/edge/http/on-first-use.ts';
+import { featureList } from '../../../../../app/features.ts';
 import { type Clock, systemClock } from '../../../../../runtime/base/clock.ts';
 import { withHelpLinks } from '../../../../../web/common/help.ts';
 
@@ -58,13 +59,20 @@ void test('help: the targets in pages and in messages exist', async () => {
   for (const file of globSync('{web,actors,app,cluster,runtime}/**/*.ts', { cwd: root })) {
     const pattern = file.startsWith('web/')
       ? /(?<=')[\w/-]+\.md[#\w-]*(?=')|(?<='\/help\/)[#\w/-]+/g
-      : /(?<![\w/]docs\/)(?<=docs\/)[\w/-]+\.md(?:#[\w-]+)?/g;
+      : /(?<=[^\w/]docs\/)[\w/-]+\.md(?:#[\w-]+)?/g;
     for (const [target] of readFileSync(join(root, file), 'utf8').matchAll(pattern)) {
       await assertExists(`/help/${target.replace('.md', '')}`, file);
       count++;
     }
   }
   assert.ok(count > 50);
+});
+
+void test('help: each alert has the section to which the overview links', async () => {
+  const tables = await Promise.all(featureList.flatMap(({ alerts }) => alerts?.() ?? []));
+  const names = tables.flatMap((table) => Object.keys(table));
+  assert.ok(names.includes('NoQuorum'));
+  for (const name of names) await assertExists(`/help/troubleshooting#${name.toLowerCase()}`, name);
 });
 
 void test('help: a file name in a message becomes a link, unless it is part of another path', () => {
