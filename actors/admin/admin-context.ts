@@ -41,8 +41,9 @@ export interface AdminContext extends EndpointContext, Catalogues {
   readonly clientServices: readonly ClientService[];
   /** True when this node listens on port 25 beyond loopback. */
   readonly isOpenToMail: boolean;
-  /** The largest message that this node accepts. Absent without a running node. */
+  /** See `NodeSizeLimit`. Both are absent without a running node. */
   readonly messageBytesMax?: number;
+  readonly messageBytesCeiling?: number | undefined;
   /** Where a browser reaches this node, such as `http://localhost:8080`. Absent or empty if it has no HTTP listener. */
   readonly webOrigin?: string;
   /** The URL of this node's public HTTPS listener. Absent or empty if it has none. */

@@ -16,8 +16,9 @@ import {
   drainDelayMsOf,
   isOpenToMail,
   type MailConfig,
-  uploadBufferBytes,
   ownOriginOf,
+  messageBytesCeilingOf,
+  uploadBufferBytes,
 } from '../base/config/config.ts';
 import type { HttpListener, HttpRole } from '../base/config/http-listener.ts';
 import type { HttpWorkerConfig } from './http/worker.ts';
@@ -92,6 +93,7 @@ function smtpWorkerConfig({ config, certificate }: EdgeFacts, listeners: readonl
     ownOrigin: ownOriginOf(config),
     limits: {
       messageBytesMax: limits.messageBytesMax,
+      messageBytesCeiling: messageBytesCeilingOf(config),
       dataBytesMax: limits.dataBufferBytesMax,
       silenceMsMax: smtp.idleTimeoutMs,
       dataBytesPerSecondMin: smtp.dataRateMinBytesPerS,
@@ -123,7 +125,13 @@ function imapSpecs({ config, certificate, version, isBufferSet = false }: EdgeFa
     version,
     logLevel: log.level,
     tls: certificate(),
-    limits: { messageBytesMax, uploadBytesMax, connectionsMax, connectionsPerClientMax },
+    limits: {
+      messageBytesMax,
+      messageBytesCeiling: messageBytesCeilingOf(config),
+      uploadBytesMax,
+      connectionsMax,
+      connectionsPerClientMax,
+    },
     drainDelayMs: drainDelayMsOf(config),
     drainMs: imap.drainMs,
   });
@@ -191,7 +199,11 @@ function httpWorkerConfig({
     isOpenToMail: isOpenToMail(config.smtp.listen),
     alerts: { dataPath, isWitness, listener: smtpListeners(config).find(({ role }) => role === undefined) ?? null },
     version,
-    limits: { messageBytesMax: limits.messageBytesMax, requestBytesMax: uploadBufferBytes(config, isBufferSet).http },
+    limits: {
+      messageBytesMax: limits.messageBytesMax,
+      messageBytesCeiling: messageBytesCeilingOf(config),
+      requestBytesMax: uploadBufferBytes(config, isBufferSet).http,
+    },
     logLevel: config.log.level,
   };
 }

@@ -3,9 +3,16 @@ import { resolve } from 'node:path';
 import type { Feature } from '../feature.ts';
 
 export default {
-  kinds: async () => [(await import('../../actors/operations/backup/schedule.ts')).schedule],
-  rowKeys: { 'backup-schedule': {} },
-  restore: { 'backup-schedule': 'Its timetable detects a restored cluster, and delays the first job.' },
+  kinds: async () => [
+    (await import('../../actors/operations/backup/schedule.ts')).schedule,
+    (await import('../../actors/operations/backup/tasks.ts')).taskQueue,
+  ],
+  hintedKinds: ['backup-tasks'],
+  rowKeys: { 'backup-schedule': {}, 'backup-tasks': {} },
+  restore: {
+    'backup-schedule': 'Its timetable detects a restored cluster, and delays the first job.',
+    'backup-tasks': async () => (await import('../../actors/operations/backup/tasks.ts')).taskQueueRestore,
+  },
   settings: async () => [(await import('../../actors/operations/backup/settings.ts')).backupSettings],
   settingSections: { backup: { topic: 'storage', title: 'Backups', order: 10 } },
   metrics: async () => [(await import('../../actors/operations/backup/metrics.ts')).backupMetrics],
@@ -19,6 +26,7 @@ export default {
     ...(await import('../../actors/admin/backup/backup-admin.ts')).backupAdmin,
     (await import('../../actors/admin/backup/backup-status.ts')).backupStatus,
     ...(await import('../../actors/admin/backup/schedule-admin.ts')).scheduleAdmin,
+    ...(await import('../../actors/admin/backup/task-admin.ts')).taskAdmin,
   ],
   async commands() {
     const { backupCli } = await import('../../actors/admin/backup/backup-cli.ts');
@@ -29,6 +37,10 @@ export default {
       salvageCli(async () => (await import('../stopped-node.ts')).readStoppedNode),
       ...restoreCli(async () => (await import('../restore-node.ts')).nodeRestorer),
     ];
+  },
+  async topics() {
+    const { backupTasks, backupTasksTopic } = await import('../../actors/operations/backup/protocol.ts');
+    return { [backupTasksTopic]: (await import('../topics.ts')).changedKeys(backupTasks) };
   },
   async service({ config, map, ...node }) {
     const { BackupService } = await import('../../actors/operations/backup/service.ts');

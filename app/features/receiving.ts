@@ -24,6 +24,7 @@ export default {
     (await import('../../actors/inbound/inspect/scanners/settings.ts')).scannerSettings,
   ],
   settingSections: {
+    limits: { topic: 'people', title: 'Message size', order: 15 },
     inbound: { topic: 'incoming', title: 'Checks and limits for incoming mail', order: 30 },
     greylist: { topic: 'incoming', title: 'Greylisting', order: 40 },
     smtp: { topic: 'incoming', title: 'SMTP', order: 50 },
@@ -52,5 +53,7 @@ export default {
       [domainChangedTopic]: changedKeys((await import('../../actors/directory/local-domain/protocol.ts')).localDomains),
     };
   },
+  service: async ({ config, isWitness }) =>
+    isWitness ? null : (await import('../../actors/edge/smtp/settings.ts')).sizeLimitWatch(config),
   lifeCycle: 'The spool, the greylist and the log of refusals belong to the cluster, and their entries expire.',
 } satisfies Feature;

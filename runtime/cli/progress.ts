@@ -1,6 +1,6 @@
 /**
  * How far a long command is, on standard error: one line with a bar that rewrites itself on a terminal, or, where `--progress`
- * asks for it in a script's log, a line now and then.
+ * asks for it in a script's log, a line now and then. A node that runs the command gets those lines as JSON.
  */
 import type { Clock } from '../base/clock.ts';
 import type { CliIo } from './io.ts';
@@ -8,6 +8,7 @@ import { formatCount } from './units.ts';
 
 const redrawMs = 100;
 const lineMs = 5_000;
+const jsonMs = 1_000;
 const barColumns = 20;
 
 export interface Progress {
@@ -20,7 +21,8 @@ export interface Progress {
 export function startProgress(io: CliIo, clock: Clock, noun: string, isForced: boolean): Progress {
   if (!io.isErrTerminal && !isForced) return { report() {}, end() {} };
   const startedMs = clock.monotonicMs();
-  const stepMs = io.isErrTerminal ? redrawMs : lineMs;
+  const isForNode = !io.isErrTerminal && io.environment['JOB_PROGRESS'] === 'json';
+  const stepMs = io.isErrTerminal ? redrawMs : isForNode ? jsonMs : lineMs;
   let drawnMs = Number.NEGATIVE_INFINITY;
   let latest = '';
 
@@ -31,7 +33,9 @@ export function startProgress(io: CliIo, clock: Clock, noun: string, isForced: b
       const perSecond = Math.round((done * 1000) / Math.max(1, nowMs - startedMs));
       const percent = share === null ? '' : ` (${Math.floor(100 * share)} %)`;
       const bar = share === null || !io.isErrTerminal ? '' : barOf(share);
-      latest = `${bar}${formatCount(done)} ${noun}${percent}, ${formatCount(perSecond)}/s`;
+      latest = isForNode
+        ? JSON.stringify({ progress: { done, noun, share } })
+        : `${bar}${formatCount(done)} ${noun}${percent}, ${formatCount(perSecond)}/s`;
       if (nowMs - drawnMs < stepMs) return;
       drawnMs = nowMs;
       draw();

@@ -172,7 +172,7 @@ function takeTable(
     );
     if (isSection && typeof value === 'object' && value !== null && !Array.isArray(value)) {
       takeTable(value as Record<string, unknown>, `${key}.`, path, names, given);
-    } else if (names.settings.includes(key)) {
+    } else if (names.settings.includes(key) && !names.keys.some((each) => each.key === key)) {
       throw settingInConfigFile(key, path);
     } else {
       const properCase = names.keys.find((each) => each.key.toLowerCase() === key.toLowerCase())?.key ?? key;

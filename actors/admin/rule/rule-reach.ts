@@ -8,9 +8,11 @@ import { groups } from '../../directory/group/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
 import { Budget, compileKeyList, octetsOf } from '../../mail/sieve/key-list.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { query, targetOf } from '../directory.ts';
+import { query, settingOf, targetOf } from '../directory.ts';
 import { hasPatterns, namesAccounts, namesGroups } from './rule-references.ts';
 import { anyOf, describeCondition } from './rule-words.ts';
+import { fallback } from '../../../runtime/base/errors.ts';
+import { sizeLimitKey } from '../../base/settings/protocol.ts';
 
 export interface ReachFacts {
   /** The groups without members. */
@@ -33,7 +35,10 @@ export async function reachFacts(context: AdminContext, rules: readonly Rule[]):
     const group = await query(context, groups.ref(target.groupId), { kind: 'facts' });
     return (group?.memberCount ?? 0) === 0 ? [address] : [];
   });
-  return { vacant: new Set(empty.flat()), messageBytesMax: context.messageBytesMax ?? Infinity, budget: new Budget() };
+  // An older leader does not know the setting.
+  const limit = await settingOf(context, sizeLimitKey).catch(fallback('config', 'unknownSetting'));
+  const messageBytesMax = Number(limit) || (context.messageBytesMax ?? Infinity);
+  return { vacant: new Set(empty.flat()), messageBytesMax, budget: new Budget() };
 }
 
 export const rejects = ({ actions }: Rule): boolean => actions.some(({ kind }) => kind === 'reject');

@@ -95,6 +95,7 @@ const heldDeferred = 'mail that would be held is soon deferred';
 
 const fixedRisks: readonly Risk[] = [
   below('mailbox.quotaBytes', 10 * mebibyte, 'a new mailbox is full after a few messages, and refuses further mail'),
+  below('limits.messageBytesMax', 10 * mebibyte, 'mail with ordinary attachments bounces'),
   equal('smtp.overQuotaIsPermanent', 'true', 'mail to a full mailbox bounces at once'),
   equal('smtp.bareLineEnds', 'refuse', 'mail from programs that end lines wrongly bounces'),
   enforced(sweeping(below('spam.rejectScore', 5, 'much wanted mail is refused as spam'))),

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { clusterWide } from '../access/access.ts';
 import { visibleSetting } from '../access/visible-setting.ts';
-import { clusterSettings, type SettingDescription } from '../../base/settings/protocol.ts';
+import { clusterSettings, type SettingDescription, sizeLimitKey } from '../../base/settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { allSettings } from './map-settings.ts';
@@ -14,6 +14,8 @@ export interface DescribedSetting extends SettingDescription {
   readonly text: string;
   readonly isDefault: boolean;
   readonly inForce?: InForce;
+  /** Only for the message size limit: its value, and what this node has configured and can take. */
+  readonly size?: { readonly bytes: number; readonly configuredBytes: number; readonly ceilingBytes: number };
 }
 
 const ofLaterVersion: SettingDescription = {
@@ -36,7 +38,10 @@ export const settingsDescribe = adminRow({
     ]);
     const settings = Object.entries(all).map(([key, { value, ...state }]): DescribedSetting => {
       const text = context.settingCatalogue.formatSetting(key, visibleSetting(context, key, value));
-      return { key, text, ...state, ...(context.settingCatalogue.describeSetting(key) ?? ofLaterVersion) };
+      const described = { key, text, ...state, ...(context.settingCatalogue.describeSetting(key) ?? ofLaterVersion) };
+      const { messageBytesMax: configuredBytes, messageBytesCeiling: ceilingBytes } = context;
+      if (key !== sizeLimitKey || configuredBytes === undefined || ceilingBytes === undefined) return described;
+      return { ...described, size: { bytes: Number(value) || configuredBytes, configuredBytes, ceilingBytes } };
     });
     const sections = context.settingCatalogue.describeSections();
     return { settings: settings.sort((a, b) => (a.key < b.key ? -1 : 1)), patterns, sections };

@@ -1,5 +1,7 @@
 /** `ringpost set|get|settings`: the cluster-wide settings that control mail handling. */
 import { z } from 'zod';
+import { refused } from '../../../runtime/base/errors.ts';
+import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -10,6 +12,7 @@ import { keepDeletedKey } from '../../user-data/mailbox/protocol.ts';
 import {
   clusterSettings,
   isMapSetting,
+  sizeLimitKey,
   tidySettingKey,
   type SettingCatalogue,
   type SettingsAnswers,
@@ -69,6 +72,7 @@ export const settingsSet = adminRow({
       await requireFeature(context, '0.3.0');
     // An older node would accept mail without this filter.
     if (name.startsWith('spamd.') && value !== null) await requireFeature(context, '0.3.0');
+    if (name === sizeLimitKey && value !== null) await requireSizeSupport(context, value);
     if (name.startsWith('routes.')) await requireRouteSupport(context, value);
 
     const isDelayed =
@@ -81,6 +85,32 @@ export const settingsSet = adminRow({
     return await explain(context, answer, value);
   },
 });
+
+/** @throws {OperationError} `featureOff` while an older node would ignore the size limit; `badSetting` */
+async function requireSizeSupport(context: AdminContext, typed: string): Promise<void> {
+  await requireFeature(context, '0.3.0');
+
+  const { settingCatalogue, messageBytesCeiling = Infinity } = context;
+  const bytes = Number(settingCatalogue.parseSetting(sizeLimitKey, typed).value);
+  if (bytes > messageBytesCeiling) {
+    throw refused('badSetting', {
+      problem: `This server has too little memory for messages of ${formatSize(bytes)}.`,
+      fix: `choose at most ${formatSize(messageBytesCeiling)}, or give each node more memory or a larger limits.dataBufferBytesMax.`,
+    });
+  }
+}
+
+/** @throws {OperationError} `unknownSetting` */
+function rejectConfigKey(cli: Cli, catalogue: SettingCatalogue, typed: string): void {
+  if (catalogue.isSettingKey(typed)) return;
+  const found = cli.configSchema.keys().find(({ key }) => key.toLowerCase() === typed.trim().toLowerCase());
+  if (found === undefined || found.key === sizeLimitKey) return;
+
+  throw refused('unknownSetting', {
+    problem: `${found.key} is a configuration key of each node, and not a cluster setting.`,
+    fix: `change it in the node's ringpost.toml or with the variable ${found.variable}, and restart the node. "ringpost config check" shows the configuration.`,
+  });
+}
 
 interface Explanation {
   /** The new value in words. */
@@ -102,6 +132,12 @@ async function explain(
   if (/^backup\.(?:second\.)?(?:every|keep)$/.test(key)) {
     const all = await allSettings(context);
     warnings.push(...keepWarnings((name) => all[name]?.value));
+  }
+  if (key === sizeLimitKey) {
+    const all = await allSettings(context);
+    const scannedBytesMax = Number(all['clamav.sizeMax']?.value);
+    if (all['clamav.address']?.value && Number(after) > scannedBytesMax)
+      warnings.push(`The virus scan takes no message over ${formatSize(scannedBytesMax)}. Raise clamav.sizeMax too.`);
   }
   return { ...answer, text, warnings, ...(inForce && { inForce }) };
 }
@@ -200,6 +236,7 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
     needs: 'node',
     async run(cli, input) {
       const given = input.argument('key');
+      rejectConfigKey(cli, catalogue, given);
       const value = await valueOf(cli, input, given);
       const args = { key: given, value, ...(input.flag('now') && { now: true }) };
       if (input.flag('dry-run')) return await preview(cli, catalogue, args);
@@ -226,6 +263,7 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
     examples: ['ringpost get mailbox.quotaBytes', 'ringpost get domains.example.com.concurrency'],
     needs: 'node',
     async run(cli, input) {
+      rejectConfigKey(cli, catalogue, input.argument('key'));
       const answer = await cli.node.call(settingsGet, { key: input.argument('key') });
       const text = catalogue.formatSetting(answer.key, answer.value);
       await cli.print(answer, ({ value }) => value);

@@ -41,7 +41,7 @@ export const limitsConfig = configPart({
         max: gibibyte,
         does:
           'Maximum message size, announced as SIZE (RFC 1870). Base64 adds a third, so 25 MB of attachments make a ' +
-          '35 MB message. A message stays in memory until it is committed.',
+          '35 MB message. A message stays in memory until it is committed. The cluster setting of the same name overrides it.',
       }),
       dataBufferBytesMax: sizeBytes({
         default: fullBufferBytes,
@@ -123,6 +123,10 @@ export function uploadBufferBytes({ limits }: MailConfig, isSet: boolean): Reado
     http: Math.max(bytes, fullBufferBytes),
   };
 }
+
+/** The setting raises the size limit only as far as one client leaves half of each buffer to the others. No buffer grows. */
+export const messageBytesCeilingOf = ({ limits }: MailConfig): number =>
+  Math.max(limits.messageBytesMax, Math.floor(limits.dataBufferBytesMax / 2 / mebibyte) * mebibyte);
 
 const sections = [
   'smtp',

@@ -26,6 +26,20 @@ export interface ProviderChange {
 
 export const noProviderChange: ProviderChange = { revision: 0, atMs: 0 };
 
+/** The only setting that is also a configuration key. The key applies while the setting is `config`. */
+export const sizeLimitKey = 'limits.messageBytesMax';
+
+export interface NodeSizeLimit {
+  /** The configuration key. */
+  readonly messageBytesMax: number;
+  /** The most that the buffers of this node take. Without it, the setting can only lower the limit. */
+  readonly messageBytesCeiling?: number | undefined;
+}
+
+/** Returns the size of the largest message that a node accepts. @param value of the setting */
+export const sizeLimitOf = (node: NodeSizeLimit, value: string | undefined): number =>
+  Math.min(Number(value) || node.messageBytesMax, node.messageBytesCeiling ?? node.messageBytesMax);
+
 export const settingDelayMs = dayMs;
 /** The actor announces a change that has started this often, until `spread`. */
 export const announceEveryMs = 10 * minuteMs;

@@ -8,7 +8,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { explained, OperationError, problemOf, refused } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { isLmtpRoute } from '../../mail/host-port.ts';
-import { clusterSettings, type SeededSetting } from './protocol.ts';
+import { clusterSettings, type SeededSetting, sizeLimitKey } from './protocol.ts';
 import { isMapSetting } from './replication.ts';
 import type { SettingCatalogue } from './lookup.ts';
 
@@ -35,7 +35,7 @@ export function splitSets(catalogue: SettingCatalogue, sets: readonly string[]):
   for (const set of sets) {
     const equals = set.indexOf('=');
     const name = set.slice(0, Math.max(0, equals)).trim();
-    if (!catalogue.isSettingKey(name)) {
+    if (name === sizeLimitKey || !catalogue.isSettingKey(name)) {
       node.push(set);
       continue;
     }

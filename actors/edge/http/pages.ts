@@ -22,7 +22,7 @@ export interface RouteContext extends ApiContext, Pick<Services, 'node' | 'comma
 }
 
 export async function makePages(
-  { node, commands, routes }: Services,
+  { node, commands, routes, sizeLimit }: Services,
   config: HttpWorkerConfig,
   bug: ReportBug,
   log: Logger,
@@ -32,22 +32,27 @@ export async function makePages(
   const common = { core, clock, random, hostname };
   const throttle = new LoginThrottle(clock);
   const logins = new LoginLog('http', log, clock);
-  const apiContext: ApiContext = {
+  const context: RouteContext = {
     ...common,
-    messageBytesMax: limits.messageBytesMax,
+    get messageBytesMax() {
+      return sizeLimit();
+    },
     throttle,
     logins,
     ...sendingParts(common, log, 'http', config.ownOrigin),
     budget: new ByteBudget(limits.requestBytesMax),
     bug,
+    node,
+    commands,
+    log,
   };
   const apps: readonly Routes[] = [
     adminNetworkGuard(config.adminNetworks),
-    ...(await routes({ ...apiContext, logins, node, commands, log })),
-    routesOnFirstUse(['/help/*'], async () => (await import('./help/help-app.ts')).helpApp(apiContext.clock)),
+    ...(await routes(context)),
+    routesOnFirstUse(['/help/*'], async () => (await import('./help/help-app.ts')).helpApp(clock)),
     // Last, because they answer the paths that are left.
     webApp(core),
-    routesOnFirstUse(['/v1/*', '/openapi.json'], async () => (await import('./v1/api.ts')).apiApp(apiContext, version)),
+    routesOnFirstUse(['/v1/*', '/openapi.json'], async () => (await import('./v1/api.ts')).apiApp(context, version)),
   ];
   return joinRoutes(apps);
 }

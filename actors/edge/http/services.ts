@@ -20,6 +20,7 @@ import type { NodeContext } from '../../admin/access/invoke.ts';
 import type { Catalogues } from '../../admin/admin-context.ts';
 import type { RuleTable } from '../../operations/alerts/rules.ts';
 import type { RouteContext, Routes } from './pages.ts';
+import { type SettingsAnswers, settingsTopic, sizeLimitKey, sizeLimitOf } from '../../base/settings/protocol.ts';
 
 /** The parts of all features that run in this thread. */
 export interface HttpTables extends Catalogues {
@@ -34,12 +35,18 @@ export interface Services extends Pick<HttpTables, 'routes'> {
   /** See `HttpTables.endpoints`. */
   readonly commands: (endpoint?: string) => Promise<AdminCommands>;
   readonly alerts: AlertService;
+  /** Returns the size limit for messages that is in force. */
+  readonly sizeLimit: () => number;
   /** Writes the audit records that still wait. */
   stopAudit(): Promise<void>;
 }
 
 export async function makeServices(core: CoreApi, config: HttpWorkerConfig, log: Logger): Promise<Services> {
   const { hostname, clientServices, isOpenToMail, dnsServers } = config;
+  let settings: SettingsAnswers['all'] = {};
+  core.subscribe(settingsTopic, (all) => (settings = all as SettingsAnswers['all']));
+  const sizeLimit = (): number => sizeLimitOf(config.limits, settings[sizeLimitKey]?.value);
+
   const { httpTables } = (await import(config.tablesUrl)) as { httpTables: HttpTables };
   const { alertRules: rules, routes, endpoints, ...tables } = httpTables;
   const common = { ...tables, core, clock: systemClock, random: systemRandom, hostname };
@@ -55,6 +62,7 @@ export async function makeServices(core: CoreApi, config: HttpWorkerConfig, log:
     clientServices,
     isOpenToMail,
     messageBytesMax: config.limits.messageBytesMax,
+    messageBytesCeiling: config.limits.messageBytesCeiling,
     webOrigin: webOriginOf(config.listeners, hostname),
     ownOrigin: config.ownOrigin ?? '',
     isConsoleRestricted: !config.adminNetworks.includes('0.0.0.0/0'),
@@ -65,5 +73,5 @@ export async function makeServices(core: CoreApi, config: HttpWorkerConfig, log:
     flushCompileCache();
     return { ...node, rows };
   };
-  return { alerts, node, commands, routes, stopAudit: startAudit(common, log) };
+  return { alerts, node, commands, routes, sizeLimit, stopAudit: startAudit(common, log) };
 }

@@ -38,6 +38,8 @@ export interface HttpWorkerConfig {
   readonly version: string;
   readonly limits: {
     readonly messageBytesMax: number;
+    /** The most to which the cluster setting can raise `messageBytesMax`. */
+    readonly messageBytesCeiling?: number;
     /** Memory for requests that are being taken in. */
     readonly requestBytesMax: number;
   };

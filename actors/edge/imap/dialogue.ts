@@ -29,7 +29,8 @@ export interface ImapEdge {
   readonly log: EdgeLog;
   readonly hostname: string;
   readonly version: string;
-  readonly limits: ImapLimits;
+  /** Replaced when the size limit of the cluster changes. */
+  limits: ImapLimits;
   readonly throttle: LoginThrottle;
   readonly logins: LoginLog;
   readonly mirrors: Mirrors;

@@ -4,6 +4,8 @@ import { invariant } from '../../../runtime/base/invariant.ts';
 export interface ImapLimits {
   /** RFC 7889 APPENDLIMIT: the largest mail that APPEND takes. One of this size sits in memory until it is committed. */
   readonly messageBytesMax: number;
+  /** The most to which the cluster setting can raise `messageBytesMax`. */
+  readonly messageBytesCeiling?: number;
   /** Mails that are being uploaded or committed, together; half of it those of one account. Beyond it APPEND is told to come again. */
   readonly uploadBytesMax: number;
   /** Open sessions, some KB each. */

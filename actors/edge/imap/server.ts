@@ -19,7 +19,7 @@ import type { EdgeLog } from '../smtp/dialogue.ts';
 import type { ImapEdge } from './dialogue.ts';
 import { closeGradually } from './gradual-close.ts';
 import { checkLimits, defaultLimits, type ImapLimits } from './limits.ts';
-import type { SettingsAnswers } from '../../base/settings/protocol.ts';
+import { type SettingsAnswers, sizeLimitKey, sizeLimitOf } from '../../base/settings/protocol.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
 import { SearchEngine } from '../../user-data/search/engine/engine.ts';
 import { ImapSession } from './session.ts';
@@ -145,10 +145,11 @@ function makeEdge(options: ImapEdgeOptions, certificate: ListenerCertificate): I
 }
 
 function followSettings(edge: ImapEdge): () => void {
+  const configured = edge.limits;
   return edge.core.subscribe('settings', (published) => {
-    edge.objectBytesMin = Number(
-      (published as SettingsAnswers['all'])['objects.minBytes']?.value ?? edge.objectBytesMin,
-    );
+    const all = published as SettingsAnswers['all'];
+    edge.limits = { ...configured, messageBytesMax: sizeLimitOf(configured, all[sizeLimitKey]?.value) };
+    edge.objectBytesMin = Number(all['objects.minBytes']?.value ?? edge.objectBytesMin);
   });
 }
 

@@ -30,6 +30,8 @@ export type Job = Task & {
   readonly caller: Caller;
   /** The origin at which the client reaches this server. */
   readonly baseUrl: string;
+  /** Replaces the size limit with which the thread has started. */
+  readonly messageBytesMax?: number;
 };
 
 /** With a status of 400 or more, the bytes are problem details. */

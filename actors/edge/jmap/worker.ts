@@ -22,13 +22,18 @@ export function runJmapThread(methods: MethodTable): void {
       const answers = await Promise.all([resolver.addresses(host, 4), resolver.addresses(host, 6)]);
       return answers.flatMap((answer) => (answer.status === 'found' ? answer.records : []));
     };
-    return jobHandler({
+    const services = {
       ...common,
       ...sendingParts(common, log, name, ownOrigin),
       methods,
       messageBytesMax,
       outbound: { resolve },
-      bug: (what, error) => log.error({ err: error }, what),
-    });
+      bug: (what: string, error: unknown) => log.error({ err: error }, what),
+    };
+    const handle = jobHandler(services);
+    return (job, link) => {
+      services.messageBytesMax = job.messageBytesMax ?? messageBytesMax;
+      return handle(job, link);
+    };
   });
 }

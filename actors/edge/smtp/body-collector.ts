@@ -35,7 +35,7 @@ export class BodyCollector implements DataSink {
   sizeBytes = 0;
   /** The reason why the bytes were discarded, or null while they are kept. */
   dropped: 'tooBig' | 'memoryFull' | 'unwanted' | null = null;
-  readonly #bytesMax: number;
+  readonly bytesMax: number;
   readonly #memory: MailMemory;
   readonly #client: string;
   readonly #guard: UploadGuard;
@@ -52,7 +52,7 @@ export class BodyCollector implements DataSink {
    * @param guard shared by the messages of one command, so that they do not defer each other
    */
   constructor(bytesMax: number, memory: MailMemory, client: string, guard: UploadGuard = new UploadGuard()) {
-    this.#bytesMax = bytesMax;
+    this.bytesMax = bytesMax;
     this.#memory = memory;
     this.#client = client;
     this.#guard = guard;
@@ -63,7 +63,7 @@ export class BodyCollector implements DataSink {
     this.sizeBytes += count;
     if (this.sizeBytes > hashedAtOnceBytesMax) countPassingBytes(count);
     if (this.dropped !== null) return;
-    if (this.sizeBytes > this.#bytesMax) return this.drop('tooBig');
+    if (this.sizeBytes > this.bytesMax) return this.drop('tooBig');
     if (!this.#memory.take(this.#client, count)) return this.drop('memoryFull');
     this.#heldBytes += count;
     if (!this.#guard.take(count)) {
@@ -87,9 +87,9 @@ export class BodyCollector implements DataSink {
 
   /** Charges the budget for a changed copy of the finished message. Returns why it cannot be held, or null. */
   holdChanged(sizeBytes: number): 'tooBig' | 'memoryFull' | null {
-    if (sizeBytes > this.#bytesMax + addedBytesMax) return 'tooBig';
+    if (sizeBytes > this.bytesMax + addedBytesMax) return 'tooBig';
     // Both copies are in memory until the commit. The charge is capped, so that a message of the largest size still fits.
-    const count = Math.min(sizeBytes, this.#bytesMax - this.#heldBytes);
+    const count = Math.min(sizeBytes, this.bytesMax - this.#heldBytes);
     if (!this.#memory.take(this.#client, count)) return 'memoryFull';
     this.#heldBytes += count;
     return null;

@@ -11,6 +11,7 @@ import { commitMail } from './commit.ts';
 import type { DataProblem, Dialogue, Transaction, Verb } from './dialogue.ts';
 import { errorReply, type Reply, replies } from './replies.ts';
 import { submitMail } from './submit-mail.ts';
+import { messageBytesMaxOf } from './limits.ts';
 
 export const dataVerb: Verb = {
   needs: 'transaction',
@@ -43,8 +44,8 @@ function beginChunks(dialogue: Dialogue): void {
   dialogue.beginChunks(collector, problem ?? ((found) => received(dialogue, transaction, collector, found)));
 }
 
-function collectorFor({ edge, clientAddress }: Dialogue): BodyCollector {
-  return new BodyCollector(edge.limits.messageBytesMax, edge.memory, clientOf(clientAddress));
+function collectorFor({ edge, role, clientAddress }: Dialogue): BodyCollector {
+  return new BodyCollector(messageBytesMaxOf(edge, role === 'local'), edge.memory, clientOf(clientAddress));
 }
 
 function beginProblem({ edge, clientAddress }: Dialogue, transaction: Transaction, argument: string): Reply | null {

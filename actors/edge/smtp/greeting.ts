@@ -3,6 +3,7 @@ import { bearerMechanisms } from '../listener/sasl-bearer.ts';
 import type { Dialogue, Verb } from './dialogue.ts';
 import { replyWhenSettled } from './later-reply.ts';
 import { type Reply, replies } from './replies.ts';
+import { messageBytesMaxOf } from './limits.ts';
 
 export const ehloVerb: Verb = {
   needs: 'nothing',
@@ -36,7 +37,7 @@ function capabilities({ edge, canStartTls, role, takesPasswords, tls }: Dialogue
   const lines = [
     edge.hostname,
     'PIPELINING',
-    `SIZE ${edge.limits.messageBytesMax}`,
+    `SIZE ${messageBytesMaxOf(edge, role === 'local')}`,
     '8BITMIME',
     'SMTPUTF8',
     'CHUNKING',

@@ -1,10 +1,13 @@
 /** The limits and settings of the SMTP edge. Limits apply per worker thread, and their relations are asserted at startup. */
 import { limits as coreLimits } from '../../../runtime/base/limits.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
+import { sizeLimitOf } from '../../base/settings/protocol.ts';
 
 export interface SmtpLimits {
   /** RFC 1870: the largest body, announced as SIZE. One body of this size sits in memory until it is committed. */
   readonly messageBytesMax: number;
+  /** The most to which the cluster setting can raise `messageBytesMax`. */
+  readonly messageBytesCeiling?: number;
   /** Bodies that are being received or committed, together; half of it those of one client. Above it DATA is answered 452 4.3.1. */
   readonly dataBytesMax: number;
   /** RFC 5321 §4.5.3.1.4 asks for 512 and each extension adds to it. A longer command is skipped: 500 5.5.2. */
@@ -74,6 +77,8 @@ export interface SmtpSettings {
   /** The settings `sendmail.domain` and `auth.defaultDomain`; '' when not set. */
   readonly sendmailDomain: string;
   readonly defaultDomain: string;
+  /** The setting `limits.messageBytesMax`. */
+  readonly sizeLimit: string;
 }
 
 export const defaultSettings: SmtpSettings = {
@@ -85,7 +90,16 @@ export const defaultSettings: SmtpSettings = {
   receivedMax: 100,
   sendmailDomain: '',
   defaultDomain: '',
+  sizeLimit: 'config',
 };
+
+/** The setting does not lower the limit of the sendmail socket, because its spool holds messages that were already accepted. */
+export function messageBytesMaxOf(
+  { limits, settings }: { readonly limits: SmtpLimits; readonly settings: SmtpSettings },
+  isLocal: boolean,
+): number {
+  return Math.max(sizeLimitOf(limits, settings.sizeLimit), isLocal ? limits.messageBytesMax : 0);
+}
 
 /** @throws {InvariantError} when the limits contradict each other */
 export function checkLimits(limits: SmtpLimits): void {

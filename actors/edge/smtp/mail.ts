@@ -17,6 +17,7 @@ import { LocalNames } from './local/local-names.ts';
 import { freshAccount, senderRefusal } from './sender-rights.ts';
 import { type PathArgument, parsePathArgument } from './parameters.ts';
 import { type Reply, replies } from './replies.ts';
+import { messageBytesMaxOf } from './limits.ts';
 
 export const mailVerb: Verb = {
   needs: 'nothing',
@@ -97,14 +98,17 @@ async function beginForLocalProgram(dialogue: Dialogue, parsed: PathArgument): P
   return begin(dialogue, { ...parsed, path: await names.bounceAddress(path) }, names);
 }
 
-function parameterProblem({ parameters }: PathArgument, { edge, client, clientAddress, tls }: Dialogue): Reply | null {
-  const { limits, memory } = edge;
+function parameterProblem(
+  { parameters }: PathArgument,
+  { edge, role, client, clientAddress, tls }: Dialogue,
+): Reply | null {
+  const { memory } = edge;
   for (const [name, value] of parameters) {
     switch (name) {
       case 'SIZE': {
         // RFC 1870 §3: 1*20DIGIT. The declared size only allows an early rejection. DATA counts the actual bytes.
         if (value === null || !/^\d{1,20}$/.test(value)) return replies.badParameter;
-        if (Number(value) > limits.messageBytesMax) return replies.tooBig;
+        if (Number(value) > messageBytesMaxOf(edge, role === 'local')) return replies.tooBig;
         if (!memory.findRoom(clientOf(clientAddress), Number(value))) return replies.memoryFull;
         break;
       }

@@ -87,8 +87,8 @@ export class MessageIntake {
     if (this.#receiving === null) return true;
     const { collector, scan } = this.#receiving;
     if (scan.isRefused) collector.drop('unwanted');
-    const { messageBytesMax } = this.#session.edge.limits;
-    return collector.sizeBytes <= messageBytesMax * oversizeFactorMax && scan.openLineBytes <= messageBytesMax;
+    const { bytesMax } = collector;
+    return collector.sizeBytes <= bytesMax * oversizeFactorMax && scan.openLineBytes <= bytesMax;
   }
 
   /** Answers the final dot or the end of a chunk. */

@@ -7,7 +7,12 @@ import {
   separator,
   type SettingKind,
   type SettingTable,
+  size,
 } from '../../base/setting-kinds.ts';
+import { formatSize } from '../../../runtime/base/sizes.ts';
+import type { Service } from '../../../runtime/node/service.ts';
+import { type MailConfig, messageBytesCeilingOf } from '../../base/config/config.ts';
+import { type SettingsAnswers, sizeLimitKey } from '../../base/settings/protocol.ts';
 
 const lineEndChoice = choice('normalise', 'refuse');
 const bareLineEnds: SettingKind = {
@@ -15,7 +20,22 @@ const bareLineEnds: SettingKind = {
   canonical: (text) => lineEndChoice.canonical(text.replace(/^normalize$/i, 'normalise')),
 };
 
+/** The maximum is far below what the nodes of any version replicate, and what an import or a restore takes. */
+const messageSize = size('a size from 1MB to 128MB, or config', 2 ** 20, 128 * 2 ** 20);
+
 export const smtpSettings: SettingTable = {
+  'limits.messageBytesMax': {
+    is: {
+      ...messageSize,
+      canonical: (text) => (text.toLowerCase() === 'config' ? 'config' : messageSize.canonical(text)),
+      format: (value) => (value === 'config' ? value : (messageSize.format?.(value) ?? value)),
+    },
+    byDefault: 'config',
+    does:
+      'Size limit for new messages, received or sent. Attachments grow by a third in a message. With config, each node ' +
+      'uses its configuration key of the same name, by default 35 MB.',
+    permission,
+  },
   'smtp.recipientsMax': {
     is: count(100, 1000),
     byDefault: '1000',
@@ -63,3 +83,18 @@ export const smtpSettings: SettingTable = {
     permission,
   },
 };
+
+/** Warns on a node that has less memory than the one through which the size limit was set. */
+export function sizeLimitWatch(config: MailConfig): Service<SettingsAnswers['all']> {
+  const ceiling = messageBytesCeilingOf(config);
+  const warning = {
+    code: 'sizeLimitCapped',
+    what: `this node refuses messages over ${formatSize(ceiling)}, because it has too little memory for the message size limit`,
+    cure: `lower the setting ${sizeLimitKey}, or give the node more memory`,
+  };
+  let isCapped = false;
+  return {
+    settingsChanged: (all) => void (isCapped = Number(all[sizeLimitKey]?.value) > ceiling),
+    warnings: () => (isCapped ? [warning] : []),
+  };
+}

@@ -37,6 +37,7 @@ function settingsOf(all: SettingsAnswers['all']): Partial<SmtpSettings> {
     overQuotaIsPermanent: all['smtp.overQuotaIsPermanent']?.value === 'true',
     suppressesAll: all['suppression.appliesTo']?.value === 'all',
     sendmailDomain: all['sendmail.domain']?.value ?? '',
+    sizeLimit: all['limits.messageBytesMax']?.value ?? 'config',
     defaultDomain: all['auth.defaultDomain']?.value ?? '',
   };
 }
@@ -51,7 +52,8 @@ runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
     ownOrigin: config.ownOrigin ?? '',
     dnsServers: config.dnsServers,
     limits: config.limits,
-    settings: config.settings,
+    // Until the settings are known, a lower SIZE would bounce mail that they allow.
+    settings: { sizeLimit: String(config.limits.messageBytesCeiling ?? 'config'), ...config.settings },
     tls: config.tls,
     drainDelayMs: config.drainDelayMs,
     clock: systemClock,

@@ -1,4 +1,4 @@
-/** Runs a `ringpost backup` command as a child process at low priority, so that it uses none of the node's memory and threads. */
+/** Runs a `ringpost` command as a child process at low priority, so that it uses none of the node's memory and threads. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { constants, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
@@ -6,12 +6,13 @@ import { backupEnvironment } from '../../../runtime/config/child-environment.ts'
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { type ErrorData, explained, problemOf, refused } from '../../../runtime/base/errors.ts';
 import { proxyVariables } from '../../../runtime/http/proxy.ts';
-import type { Job, JobOutcome, TargetName } from './protocol.ts';
+import type { Job, JobOutcome, TargetName, TaskProgress } from './protocol.ts';
 import type { RunningJob } from './runner.ts';
 
 const launcher = fileURLToPath(new URL('../../../bin/scheduled-job.mjs', import.meta.url));
 const killAfterMs = 2_000;
-const outputCharactersMax = 256 * 1024;
+/** The result can be a list of thousands of backups. */
+const outputCharactersMax = { stdout: 8 * 1024 * 1024, stderr: 256 * 1024 };
 /** An error is stored in the cluster and shown in the status. */
 const errorCharactersMax = 1_000;
 
@@ -21,39 +22,71 @@ export interface JobPlace {
   readonly variables: Readonly<Record<string, string>>;
 }
 
+export interface CommandEnd {
+  /** What the command printed, or null. */
+  readonly result: unknown;
+  readonly error: ErrorData | null;
+}
+
+export interface RunningCommand extends Pick<RunningJob, 'stop'> {
+  /** Null if it was stopped. Never rejects. */
+  readonly ended: Promise<CommandEnd | null>;
+  progress(): TaskProgress | null;
+}
+
 export function startJobProcess(
   job: Job,
   which: TargetName,
-  { dataDirectory, variables }: JobPlace,
+  place: JobPlace,
   clock: Clock,
   script = launcher,
 ): RunningJob {
+  const flags = [...(which === 'second' ? ['--second'] : []), ...(job === 'create' ? ['--wait'] : [])];
+  const command = startCommand(`backup ${job}`, flags, place, clock, script);
+  const outcome = command.ended.then((end): JobOutcome => {
+    if (end === null) return { kind: 'stopped' };
+    return end.error === null ? { kind: 'done', backupId: backupIdIn(end) } : { kind: 'failed', error: end.error };
+  });
+  return { outcome, stop: () => command.stop() };
+}
+
+export function startCommand(
+  command: string,
+  args: readonly string[],
+  { dataDirectory, variables }: JobPlace,
+  clock: Clock,
+  script = launcher,
+): RunningCommand {
+  const output = { stdout: '', stderr: '' };
   let child: ChildProcessWithoutNullStreams | undefined;
   let cancelKill: (() => void) | undefined;
   let hasEnded = false;
-  const run = new Promise<JobOutcome>((resolve, reject) => {
-    const env = { ...backupEnvironment(process.env), ...proxyVariables(), ...variables };
-    const flags = [...(which === 'second' ? ['--second'] : []), ...(job === 'create' ? ['--wait'] : [])];
+  const run = new Promise<CommandEnd | null>((resolve, reject) => {
+    const env = { ...backupEnvironment(process.env), ...proxyVariables(), ...variables, JOB_PROGRESS: 'json' };
     // The launcher stops when its standard input closes, so a killed node leaves no job behind.
-    child = spawn(process.execPath, [script, 'backup', job, '--data', dataDirectory, '--json', ...flags], { env });
+    child = spawn(process.execPath, [script, ...command.split(' '), '--data', dataDirectory, '--json', ...args], {
+      env,
+    });
     child.on('error', reject);
     if (child.pid === undefined) return;
     lowerPriority(child.pid);
-    const output = { stdout: '', stderr: '' };
     for (const name of ['stdout', 'stderr'] as const) {
       child[name].setEncoding('utf8').on('data', (text: string) => {
-        output[name] = (output[name] + text).slice(-outputCharactersMax);
+        if (output[name].length > outputCharactersMax[name])
+          output[name] = output[name].slice(-outputCharactersMax.stderr / 2);
+        output[name] += text;
       });
     }
     child.on('close', (status, signal) => {
-      if (status === 0) resolve({ kind: 'done', backupId: backupIdIn(output.stdout) });
-      else if (cancelKill !== undefined) resolve({ kind: 'stopped' });
-      else resolve({ kind: 'failed', error: errorIn(output.stderr, signal ?? `exit status ${status}`) });
+      if (status !== 0 && cancelKill !== undefined) return resolve(null);
+      const error = status === 0 ? null : errorIn(output.stderr, signal ?? `exit status ${status}`);
+      resolve({ result: parsed(output.stdout), error });
     });
   });
   return {
-    outcome: run
-      .catch((error: unknown): JobOutcome => ({ kind: 'failed', error: crashed(String(error)) }))
+    progress: () => progressIn(output.stderr.slice(-errorCharactersMax).split('\n').at(-2) ?? ''),
+    ended: run
+      .catch((error: unknown) => ({ result: null, error: crashed(String(error)) }))
       .finally(() => {
         hasEnded = true;
         cancelKill?.();
@@ -83,16 +116,25 @@ function parsed<T>(json: string): Partial<T> | null {
 }
 
 /** `create` prints the backup, and `verify` prints it as a field. */
-function backupIdIn(stdout: string): string {
-  const result = parsed<{ id: string; backup: { id: string } }>(stdout);
+function backupIdIn(end: CommandEnd): string {
+  const result = end.result as { id?: string; backup?: { id: string } } | null;
   return result?.id ?? result?.backup?.id ?? '';
 }
+
+const progressIn = (line: string): TaskProgress | null => parsed<{ progress: TaskProgress }>(line)?.progress ?? null;
 
 /** A command prints its error as one line of JSON. Without that line it has crashed. */
 function errorIn(stderr: string, end: string): ErrorData {
   const lines = stderr.trim().split('\n');
   const error = lines.map((line) => parsed<{ error: ErrorData }>(line)?.error).findLast((each) => each !== undefined);
-  if (error === undefined) return crashed(`${end}. ${lines.slice(-12).join(' ').replaceAll(/\s+/g, ' ')}`.trim());
+  if (error === undefined)
+    return crashed(
+      `${end}. ${lines
+        .slice(-12)
+        .filter((line) => progressIn(line) === null)
+        .join(' ')
+        .replaceAll(/\s+/g, ' ')}`.trim(),
+    );
   const problem = problemOf(error).slice(0, errorCharactersMax);
   return { ...error, ...explained(error.fix === undefined ? problem : { problem, fix: error.fix }) };
 }

@@ -1,19 +1,21 @@
 /**
  * Connects the backup schedule to a node: answers its status and metrics, and runs jobs while a schedule is set.
- * Without a schedule there is no timer, and the runner is not loaded.
+ * Without a target there is no timer, and no runner is loaded.
  */
 import type { Actors } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
-import { OperationError } from '../../../runtime/base/errors.ts';
+import { fallback, OperationError } from '../../../runtime/base/errors.ts';
 import { type BackupStatus, type ClusterView, backupPort } from '../../../runtime/node/backup-port.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { Readings } from '../../../runtime/observe/metric-table.ts';
 import type { JobPlace } from './job-process.ts';
 import { backupReadings } from './metrics.ts';
-import { backupSetting, planOf, type Settings } from './plan.ts';
-import { backupSchedules, type Plan, type ScheduleState, type TargetName } from './protocol.ts';
+import { anyNode, backupSetting, planOf, type Settings } from './plan.ts';
+import { backupSchedules, backupTasksTopic, type Plan, type ScheduleState, type TargetName } from './protocol.ts';
 import type { BackupRunner } from './runner.ts';
 import { OnDemand, type Service } from '../../../runtime/node/service.ts';
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 
 export interface BackupServiceOptions extends JobPlace {
   readonly node: string;
@@ -30,28 +32,34 @@ const readMs = { confirmed: 1_500, local: 500 } as const;
 export class BackupService implements Service<Settings> {
   readonly inspections = [backupPort.status.handledBy(() => this.status())];
   readonly #o: BackupServiceOptions;
-  #actors: Actors | null = null;
+  #actors: CoreApi | null = null;
   #settings: Settings | null = null;
-  readonly #runners: readonly OnDemand<BackupRunner>[];
+  readonly #runners: readonly Pick<OnDemand<unknown>, 'update' | 'stop'>[];
   readonly #lastStates: Record<TargetName, ScheduleState | null> = { first: null, second: null };
 
   constructor(options: BackupServiceOptions) {
     this.#o = options;
-    this.#runners = (['first', 'second'] as const).map(
-      (which) =>
-        new OnDemand({
-          ...options,
-          name: 'the backup schedule',
-          isWanted: () => this.#actors !== null && !options.isWitness && this.#isScheduled(which),
-          start: () => this.#startRunner(this.#actors!, which),
-          changed: (runner) => runner.planChanged(),
-          stop: (runner) => runner.stop(),
-        }),
-    );
+    this.#runners = (['first', 'second'] as const).flatMap((which) => [
+      new OnDemand({
+        ...options,
+        name: 'the backup schedule',
+        isWanted: () => this.#actors !== null && !options.isWitness && this.#isScheduled(which),
+        start: () => this.#startRunner(this.#actors!, which),
+        changed: (runner) => runner.planChanged(),
+        stop: (runner) => runner.stop(),
+      }),
+      new OnDemand({
+        ...options,
+        name: 'the requested backups and restores',
+        isWanted: () => this.#actors !== null && !options.isWitness && this.#reaches(which),
+        start: () => this.#startTasks(this.#actors!, which),
+        stop: (stop) => stop(),
+      }),
+    ]);
   }
 
   /** Call this once the admin socket is open, which the jobs need. */
-  start(actors: Actors): void {
+  start(actors: CoreApi): void {
     this.#actors = actors;
     for (const runner of this.#runners) runner.update();
   }
@@ -99,6 +107,26 @@ export class BackupService implements Service<Settings> {
 
   #isScheduled(which: TargetName): boolean {
     return this.#settings !== null && planOf(this.#settings, 0, which) !== null;
+  }
+
+  #reaches(which: TargetName): boolean {
+    if (this.#settings === null || backupSetting(this.#settings, which, 'target') === '') return false;
+    return ['', anyNode, this.#o.node].includes(backupSetting(this.#settings, which, 'node'));
+  }
+
+  /** Returns the function that stops the runner. */
+  async #startTasks(core: CoreApi, which: TargetName): Promise<() => Promise<void>> {
+    const { TaskRunner } = await import('./task-runner.ts');
+    const { startCommand } = await import('./job-process.ts');
+    const runner = new TaskRunner({
+      ...this.#o,
+      which,
+      actors: core,
+      isSupported: () => clusterPort.requireFeature.call(core, '0.3.0').then(() => true, fallback(false, 'featureOff')),
+      start: (command, args) => startCommand(command, args, this.#o, this.#o.clock),
+    });
+    const unsubscribe = core.subscribe(backupTasksTopic, () => runner.wake());
+    return () => runner.stop().finally(unsubscribe);
   }
 
   #plan(which: TargetName): Plan | null {

@@ -16,6 +16,7 @@ import { overviewTasks } from './month/overview.ts';
 import { peopleTasks } from './month/people.ts';
 import { policyTasks } from './month/policies.ts';
 import { serverTasks } from './month/server.ts';
+import { recoveryTasks } from './month/recovery.ts';
 import { signInWithLink } from './support/sign-in.ts';
 
 enterOwnNetwork();
@@ -28,6 +29,7 @@ const tasks: readonly Task[] = [
   ...policyTasks,
   ...serverTasks,
   ...overviewTasks,
+  ...recoveryTasks,
 ];
 
 const month = [

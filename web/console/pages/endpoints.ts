@@ -7,6 +7,7 @@ import type * as address from '../../../actors/admin/address/address-admin.ts';
 import type { alertsTest } from '../../../actors/admin/alerts/alerts-admin.ts';
 import type { auditSearch } from '../../../actors/admin/audit/audit-admin.ts';
 import type { backupStatus } from '../../../actors/admin/backup/backup-status.ts';
+import type * as backupTask from '../../../actors/admin/backup/task-admin.ts';
 import type * as certificate from '../../../actors/admin/certificate/certificate-admin.ts';
 import type { ConfirmEndpoint, directoryDismiss } from '../../../actors/admin/directory-sync/review-admin.ts';
 import type * as directory from '../../../actors/admin/directory-sync/sync-admin.ts';
@@ -27,6 +28,8 @@ import type * as lifeCycle from '../../../actors/admin/life-cycle/life-cycle-adm
 import type { logsAdmin } from '../../../actors/admin/logs/logs.ts';
 import type { traceSearch, traceSubjects } from '../../../actors/admin/logs/mail-search.ts';
 import type * as mailbox from '../../../actors/admin/mailbox/mailbox-admin.ts';
+import type { mailboxUndelete } from '../../../actors/admin/mailbox/recovery/retention-admin.ts';
+import type { mailboxUndeletePreview } from '../../../actors/admin/mailbox/recovery/undelete-preview.ts';
 import type * as operator from '../../../actors/admin/operator/operator-admin.ts';
 import type * as role from '../../../actors/admin/operator/role-admin.ts';
 import type * as token from '../../../actors/admin/operator/token-admin.ts';
@@ -82,7 +85,11 @@ interface Endpoints {
   'allow-remove': typeof listRows.allow.remove;
   'alerts-test': typeof alertsTest;
   audit: typeof auditSearch;
+  'backup-restore-mailbox': typeof backupTask.backupRestoreMailbox;
   'backup-status': typeof backupStatus;
+  'backup-task-cancel': typeof backupTask.backupTaskCancel;
+  'backup-task-list': typeof backupTask.backupTaskList;
+  'backup-task-start': typeof backupTask.backupTaskStart;
   'block-add': typeof listRows.block.add;
   'block-check-file': typeof listRows.block.checkFile;
   'block-list': typeof listRows.block.list;
@@ -141,6 +148,8 @@ interface Endpoints {
   'mailbox-recall-preview': typeof recall.recallPreview;
   'mailbox-recall-undo': typeof recall.recallUndo;
   'mailbox-summary': typeof mailbox.mailboxSummary;
+  'mailbox-undelete': typeof mailboxUndelete;
+  'mailbox-undelete-preview': typeof mailboxUndeletePreview;
   'operator-add': typeof operator.operatorAdd;
   'operator-list': typeof operator.operatorList;
   'operator-remove': typeof operator.operatorRemove;

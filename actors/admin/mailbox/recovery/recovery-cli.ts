@@ -19,6 +19,7 @@ import {
   mailboxRestoreProtection,
 } from './restore-admin.ts';
 import { mailboxIdentities, mailboxKept, mailboxPurgeDeleted, mailboxUndelete } from './retention-admin.ts';
+import { mailboxUndeletePreview } from './undelete-preview.ts';
 
 const address = { name: '<address>', summary: 'an address of the mailbox' };
 const progressOption = { flags: '--progress', summary: 'show progress even when standard error is not a terminal' };
@@ -167,6 +168,7 @@ export const mailboxRecoveryAdmin = [
   mailboxKeptTotals,
   mailboxIdentities,
   mailboxUndelete,
+  mailboxUndeletePreview,
   mailboxPurgeDeleted,
 ];
 export const mailboxRecoveryCli: readonly CliRow[] = [undelete, purgeDeleted, restore];

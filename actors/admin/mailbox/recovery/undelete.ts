@@ -13,6 +13,7 @@ import { intoOption, isWithin, type LiveMailbox, readLiveMailbox, sendWithRetrie
 import { type Failure, RecoveryReport } from './recovery-report.ts';
 import { mailboxKept, mailboxUndelete, type RecoveryOutcome, undeleteBatchMax } from './retention-admin.ts';
 import { parseTimeOption } from '../../time-option.ts';
+import { missingOf, withoutOldDrafts } from './undelete-preview.ts';
 
 const sweepPollMs = 200;
 const repeatFix = 'correct the listed problems and repeat the command; the messages are still kept.';
@@ -109,12 +110,9 @@ async function undeleteOne(run: Run, address: string, tell: (done: number, share
   const selected = inFolder.filter((one) => hasWantedCause(input, one));
   const missing = missingOf(
     selected.filter(({ isForOthers }) => !(run.isWide && isForOthers)),
-    live,
+    new Set(live.messages.map(({ emailId }) => emailId)),
   );
-  const lastVersions = new Map(selected.map((one) => [one.draftKey, one]));
-  const isOldDraft = (one: KeptMessage): boolean =>
-    one.draftKey !== undefined && (one.isSuperseded ?? lastVersions.get(one.draftKey) !== one);
-  const chosen = input.flag('old-drafts') ? missing : missing.filter((one) => !isOldDraft(one));
+  const chosen = input.flag('old-drafts') ? missing : withoutOldDrafts(missing, selected);
 
   const report = new RecoveryReport(address, input.flag('dry-run'));
   const warnings = new Set<string>();
@@ -227,18 +225,4 @@ async function readKept({ cli, sinceMs, isWide }: Run, address: string): Promise
     else if (isDeletingFolder) await sleep(cli.clock, sweepPollMs);
     else return kept;
   }
-}
-
-/**
- * A client that moves by COPY and EXPUNGE leaves a kept copy behind at each move. An expunged copy therefore comes back only if it
- * was the last one. Copies that were deleted with their folders all come back.
- * @param kept oldest deletion first
- * @returns in their original order within each folder
- */
-function missingOf(kept: readonly KeptMessage[], live: LiveMailbox): KeptMessage[] {
-  const present = new Set(live.messages.map(({ emailId }) => emailId));
-  const last = new Map(kept.map((one) => [one.emailId, one]));
-  return kept
-    .filter((one) => !present.has(one.emailId) && (one.withFolder || last.get(one.emailId) === one))
-    .sort((a, b) => a.id[1] - b.id[1] || a.id[2] - b.id[2]);
 }

@@ -63,7 +63,8 @@ export class JmapHttpEdge implements JmapEdge {
   /** @throws {OperationError} transient, if the thread cannot start or has crashed */
   async run(login: Login, task: Task, signal?: AbortSignal): Promise<JobReply> {
     const { caller, baseUrl } = login;
-    const reply = await this.#thread.call({ ...task, caller, baseUrl }, { signal, confirm: () => requireValid(login) });
+    const job = { ...task, caller, baseUrl, messageBytesMax: this.context.messageBytesMax };
+    const reply = await this.#thread.call(job, { signal, confirm: () => requireValid(login) });
     if (reply.status >= 400) this.countFailure(reply.status);
     return reply;
   }

@@ -47,6 +47,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     `settings-get settings-all settings-patterns settings-history settings-describe doctor-cluster doctor-clients doctor-filters doctor-local-filters
     doctor-lmtp doctor-relay
      certificate-list spam-status spam-lists dead-letters-list store-compact-state store-status
+     backup-task-list
      backup-status cluster-report cluster-status cluster-listeners drain-status
      objects-status objects-shards
      store-verify-progress operator-list operator-token-list role-list permission-list operator-session-list operator-second-factor-show`,
@@ -64,6 +65,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      spam-train spam-train-folder spam-train-mailbox spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
      store-key-add store-key-keep store-reencrypt objects-claim
      backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end
+     backup-task-start backup-task-cancel backup-restore-mailbox mailbox-undelete-preview
      backup-first-rows backup-changes backup-changed-rows backup-locate backup-places
      backup-record backup-record-verify store-verify-start store-verify-result store-verify-supply objects-verify-step objects-recall-step
      join-token-create member-order node-drain replica-rebuild cluster-promote authority-change

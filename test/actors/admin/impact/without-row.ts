@@ -107,7 +107,7 @@ const harmless: Reasons = {
       dead-letters-retry, send, held-release, queue-resume, queue-unthrottle, sender-resume, suppression-remove,
       allow-add, mailbox-import, mailbox-import-folders, mailbox-sync-link, mailbox-adopt-uids, mailbox-adopt-uidnext,
       mailbox-sync-append, mailbox-restore-begin, mailbox-restore-holding, mailbox-restore-account,
-      mailbox-restore-folders, mailbox-restore, mailbox-undelete`,
+      mailbox-restore-folders, mailbox-restore, mailbox-undelete, backup-restore-mailbox`,
     'Creates what is missing, and keeps what exists': `
       setup-settings, setup-account, account-add, account-import, group-create, shared-create, dkim-rotate,
       certificate-renew, join-token-create, store-key-add`,
@@ -126,7 +126,7 @@ const harmless: Reasons = {
     'Reads the store for a backup, or records one': `
       backup-settings, backup-facts, backup-begin, backup-renew, backup-rows, backup-first-rows, backup-changes,
       backup-changed-rows, backup-release, backup-end, backup-bodies, backup-locate, backup-places, backup-record,
-      backup-record-verify`,
+      backup-record-verify, backup-task-start, backup-task-cancel`,
     'Checks or rewrites the same content': `
       store-compact-plan, store-compact-start, store-reencrypt, store-verify-start, store-verify-result,
       store-verify-supply, objects-verify-step, objects-recall-step, objects-repair, mailbox-verify-step,

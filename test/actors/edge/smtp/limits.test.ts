@@ -42,6 +42,15 @@ story('a mail of exactly SIZE bytes is taken', { limits: { messageBytesMax: 1000
   assert.deepEqual(world.bodies, [mail]);
 });
 
+story('a lower size limit spares the message that is being received', {}, async (world) => {
+  const mail = `${'x'.repeat(98)}\r\n`.repeat(3000);
+  const client = await world.inData();
+  world.edge.applySettings({ sizeLimit: '1000' });
+  client.write(`${mail}.\r\n`);
+  assert.equal((await client.read()).code, 250);
+  assert.equal((await client.ask('MAIL FROM:<a@remote.example> SIZE=1001')).code, 552);
+});
+
 story('a mail that goes on and on is cut off', { limits: { messageBytesMax: 1000 } }, async (world) => {
   const client = await world.inData();
   client.write(`${'x'.repeat(98)}\r\n`.repeat(30));

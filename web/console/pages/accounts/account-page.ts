@@ -16,6 +16,7 @@ import { changeName, changeQuota, inviteAccount, removeAccount, resetPassword } 
 import { AccountGroups } from './account-groups.ts';
 import { Holdings } from './holdings.ts';
 import { offboardAccount, secureAccount } from './life-cycle-dialogs.ts';
+import { LostMail } from './lost-mail.ts';
 import { RecentMessages } from './recent-messages.ts';
 
 interface Props {
@@ -46,6 +47,7 @@ export function AccountPage({ address }: { readonly address: string }): VNode<an
       h('div', { class: 'columns' }, h(Details, { account, reload }), h(Storage, { account, reload })),
       may('group-list') && h(AccountGroups, { account, reload }),
       h(Holdings, { account, reload }),
+      may('mailbox-undelete') && may('mailbox-undelete-preview') && h(LostMail, { address: account.address }),
       may('mailbox-list') && h(RecentMessages, { address: account.address }),
     ]),
   );

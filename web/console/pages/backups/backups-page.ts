@@ -1,5 +1,7 @@
 /** The state of the backup schedule, its latest runs and its settings. */
 import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { Button } from '../../../common/button.ts';
 import { capitalized, formatDuration, formatRelative, Time } from '../../../common/format.ts';
 import { withHelpLinks } from '../../../common/help.ts';
 import { Badge, Card, Page, Stat } from '../../../common/layout.ts';
@@ -9,6 +11,9 @@ import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { twoLines } from '../parts.ts';
 import { settingTable } from '../settings/setting-table.ts';
+import { restoreMailbox } from './restore-dialogs.ts';
+import { setUpBackups } from './setup-dialog.ts';
+import { TaskList, useTasks } from './tasks.ts';
 
 type Status = NonNullable<Answer<'backup-status'>['status']>;
 type Run = Answer<'backup-status'>['runs'][number];
@@ -64,7 +69,7 @@ function findings(status: Status): ComponentChildren {
     found.map(({ what, cure }) =>
       h(Notice, { tone }, h('strong', null, `${capitalized(what)}.`), h('p', null, withHelpLinks(capitalized(cure)))),
     );
-  const unscheduled = 'Backups are not scheduled. The schedule starts when backup.target and backup.every are set.';
+  const unscheduled = 'Backups are not scheduled. If the server is lost, so is the mail. Choose “Set up backups”.';
   return [
     status.summary?.isScheduled === false &&
       status.second?.summary?.isScheduled !== true &&
@@ -125,11 +130,7 @@ function Schedule({ onChange }: { readonly onChange: () => void }): VNode<any> {
 }
 
 function targetView(status: Status['second'] | null, title: string, runs: readonly Run[]): ComponentChildren {
-  const empty = h(
-    Empty,
-    { title: 'No runs yet', icon: 'archive' },
-    'Scheduled runs and those of "ringpost backup" appear here.',
-  );
+  const empty = h(Empty, { title: 'No runs yet', icon: 'archive' }, 'Each backup and test restore appears here.');
   return [
     status?.summary == null
       ? h(Notice, { tone: 'warning' }, `The state of backups is ${status?.line ?? 'not known yet'}.`)
@@ -144,9 +145,38 @@ function targetView(status: Status['second'] | null, title: string, runs: readon
 
 export function BackupsPage(): VNode<any> {
   const load = useLoad(() => call('backup-status', {}), [], { everyMs: refreshMs });
+  const may = useMay();
+  const tasks = useTasks();
+  const [setUps, countSetUps] = useState(0);
+  const targets = tasks.value?.targets ?? [];
+  const reload = (): void => {
+    load.reload();
+    tasks.reload();
+  };
+  const setUp = async (): Promise<void> => {
+    await setUpBackups();
+    countSetUps(setUps + 1);
+    reload();
+  };
+  const backUp = async (): Promise<void> => {
+    for (const { which } of targets) await call('backup-task-start', { which, kind: 'create' });
+    reload();
+  };
+
+  const maySetUp = may('settings-set') && may('settings-describe') && may('status');
+  const actions = [
+    maySetUp &&
+      load.value?.status?.summary?.isScheduled === false &&
+      h(Button, { kind: 'primary', onClick: setUp }, 'Set up backups'),
+    targets.length > 0 && may('backup-task-start') && h(Button, { onClick: backUp }, 'Back up now'),
+    targets.length > 0 &&
+      may('backup-restore-mailbox') &&
+      h(Button, { onClick: () => restoreMailbox('').finally(reload) }, 'Restore a mailbox'),
+  ];
   return h(
     Page,
-    { title: 'Backups', description: 'Backups of the whole cluster, and the test restores that prove them.' },
+    { title: 'Backups', description: 'Backups of the whole cluster, and the test restores that prove them.', actions },
+    h(TaskList, { load: tasks }),
     loaded(load, ({ status, runs, secondRuns }) => [
       status && findings(status),
       status?.second && h('h2', null, 'First target'),
@@ -156,6 +186,6 @@ export function BackupsPage(): VNode<any> {
         targetView(status.second, 'Runs of the second target', secondRuns),
       ],
     ]),
-    useMay()('settings-describe') && h(Schedule, { onChange: load.reload }),
+    may('settings-describe') && h(Schedule, { key: setUps, onChange: reload }),
   );
 }

@@ -1,7 +1,7 @@
 /** A table of settings with their help texts, and the dialog that changes one. The backup page uses it too. */
 import { type ComponentChildren, h } from 'preact';
-import { formatTime } from '../../../common/format.ts';
 import { withHelpLinks } from '../../../common/help.ts';
+import { formatBytes, formatTime } from '../../../common/format.ts';
 import { Badge } from '../../../common/layout.ts';
 import { type Column, table } from '../../../common/table.ts';
 import { toast } from '../../../common/toast.ts';
@@ -10,7 +10,36 @@ import { askForm, muted, rowButton, twoLines } from '../parts.ts';
 
 export type Setting = Answer<'settings-describe'>['settings'][number];
 
-export async function editSetting({ key, text, does, allowed, defaultText, isSecret }: Setting): Promise<void> {
+const megabyte = 2 ** 20;
+const sizeLimitMegabytesMax = 128;
+
+const attachmentRoom = (bytes: number): string => `about ${formatBytes(bytes * 0.7)} of attachments`;
+
+async function editSizeLimit(key: string, { bytes, ceilingBytes }: NonNullable<Setting['size']>): Promise<void> {
+  const max = Math.min(sizeLimitMegabytesMax, Math.floor(ceilingBytes / megabyte));
+  const saved = await askForm({
+    title: 'Message size limit',
+    text: 'It applies to new mail, received and sent. Stored mail is not affected. Other mail servers have limits of their own, often 25 to 35 MB.',
+    submitLabel: 'Save',
+    fields: {
+      value: {
+        label: 'Largest message in MB',
+        value: String(Math.round(bytes / megabyte)),
+        hint: `Attachments grow in a message: a file of 28 MB needs a limit of 40 MB. This server can take up to ${max} MB.`,
+        input: { type: 'number', required: true, min: 1, max },
+      },
+    },
+    submit: ({ value }) => call('settings-set', { key, value: `${Number(value)}MB` }),
+  });
+  if (saved === null) return;
+
+  const after = Number(saved.after);
+  toast(`Messages can now have ${formatBytes(after)}, which is ${attachmentRoom(after)}.`);
+}
+
+export async function editSetting({ key, text, does, allowed, defaultText, isSecret, size }: Setting): Promise<void> {
+  if (size !== undefined) return await editSizeLimit(key, size);
+
   const byDefault = defaultText === null || isSecret ? '' : ` The default is ${defaultText || 'none'}.`;
   const input = isSecret
     ? { type: 'password', autocomplete: 'new-password', required: true }
@@ -37,20 +66,22 @@ export async function editSetting({ key, text, does, allowed, defaultText, isSec
   toast(saved.changed ? `Changed ${key} on all nodes.${understood}` : `${key} already had that value.`);
 }
 
-function resetSetting({ key, defaultText }: Setting): Promise<unknown> {
+function resetSetting({ key, defaultText, size }: Setting): Promise<unknown> {
   return askForm({
     title: `Reset ${key}?`,
     text:
       defaultText === null
         ? 'The general setting applies to this domain again.'
-        : `The value returns to its default, ${defaultText || 'none'}.`,
+        : `The value returns to its default, ${size ? formatBytes(size.configuredBytes) : defaultText || 'none'}.`,
     submitLabel: 'Reset setting',
     fields: {},
     submit: () => call('settings-set', { key, value: null }),
   });
 }
 
-function valueCell({ text, isSecret, isDefault, inForce }: Setting): ComponentChildren {
+function valueCell({ text, isSecret, isDefault, inForce, size }: Setting): ComponentChildren {
+  if (size !== undefined) return twoLines(h('code', null, formatBytes(size.bytes)), attachmentRoom(size.bytes));
+
   const value = text === '' ? muted('None') : isSecret ? muted('Hidden') : h('code', null, text);
   if (inForce !== undefined) {
     const badge = h(Badge, { tone: 'warning' }, 'Waiting');

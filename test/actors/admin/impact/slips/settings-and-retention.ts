@@ -50,6 +50,7 @@ const inForce = (office: Office): Promise<string[]> =>
 /** An ordinary value of each setting, and a slip. */
 const refusing: Readonly<Record<string, readonly [string, string]>> = {
   'mailbox.quotaBytes': ['2GB', '2KB'],
+  'limits.messageBytesMax': ['25MB', '2MB'],
   'smtp.overQuotaIsPermanent': ['false', 'true'],
   'smtp.bareLineEnds': ['normalise', 'refuse'],
   'spam.rejectScore': ['15', '1'],

@@ -1,0 +1,112 @@
+/** The tasks of the month that bring mail back, and the message size limit. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { join } from 'node:path';
+import { listMailbox } from '../../../../drill/harness/process-mailboxes.ts';
+import { button, open, submit } from '../pages/world.ts';
+import { addPerson, arrival, asUser, check, offer, type Office, openItem, receive, type Task } from './office.ts';
+
+const core = 'urn:ietf:params:jmap:core';
+const mail = 'urn:ietf:params:jmap:mail';
+
+const sessionOf = async (office: Office, address: string): Promise<any> =>
+  (await asUser(office, address, '/jmap/session')).json();
+
+const subjectsOf = async ({ node }: Office, address: string): Promise<string[]> =>
+  (await listMailbox(node, address)).map(({ subject }) => subject);
+
+async function personWithContract(office: Office, name: string): Promise<string> {
+  const address = await addPerson(office, name);
+  await receive(office, { to: address, subject: 'The contract' });
+  await arrival(office, address, 'The contract');
+  return address;
+}
+
+async function deleteAllMail(office: Office, address: string): Promise<void> {
+  const accountId = (await sessionOf(office, address)).primaryAccounts[mail];
+  const methodCalls = [
+    ['Email/query', { accountId }, 'a'],
+    ['Email/set', { accountId, '#destroy': { resultOf: 'a', name: 'Email/query', path: '/ids' } }, 'b'],
+  ];
+  await (await asUser(office, address, '/jmap/api', { using: [core, mail], methodCalls })).text();
+  deepEqual(await subjectsOf(office, address), []);
+}
+
+async function undelete(office: Office): Promise<void> {
+  const { page, node } = office;
+  await node.admin('settings-set', { key: 'mailbox.keepDeleted', value: '14d' });
+  const address = await personWithContract(office, 'ulla');
+  await deleteAllMail(office, address);
+
+  await openItem(office, 'Accounts', address);
+  await button(page, 'Undelete mail').click();
+  await button(page, 'Undelete 1 message').waitFor();
+  await check(office, 'undelete dialog');
+  deepEqual(await subjectsOf(office, address), []);
+
+  await submit(page, 'Undelete 1 message');
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  deepEqual(await subjectsOf(office, address), ['The contract']);
+
+  await button(page, 'Undelete mail').click();
+  await page.getByText('No deleted mail to bring back').waitFor();
+  await submit(page, 'Close');
+}
+
+async function restoreMailbox(office: Office): Promise<void> {
+  const { page, node, directory } = office;
+  const address = await personWithContract(office, 'rita');
+  // Another task may have set up backups.
+  await node.admin('settings-set', { key: 'backup.every', value: 'none' });
+
+  await open(page, 'Backups');
+  await button(page, 'Set up backups').click();
+  await page.getByRole('dialog').waitFor();
+  await check(office, 'backup setup');
+  await submit(page, 'Start backups', { 'Path of the folder': join(directory, 'backups') });
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await button(page, 'Back up now').click();
+  await page.getByRole('progressbar', { name: 'Backup' }).waitFor();
+  await check(office, 'backup in progress');
+  await page.getByText('Backup finished').waitFor({ timeout: 120_000 });
+  await deleteAllMail(office, address);
+
+  await openItem(office, 'Accounts', address);
+  await button(page, 'Restore from backup').click();
+  await submit(page, 'Show what is missing');
+  await page.getByText('The backup has 1 message').waitFor();
+  await check(office, 'restore preview');
+  deepEqual(await subjectsOf(office, address), []);
+
+  await submit(page, 'Restore mail');
+  await page.getByText(`Restore of ${address} finished`).waitFor();
+  deepEqual(await subjectsOf(office, address), ['The contract']);
+}
+
+async function changeSizeLimit(office: Office): Promise<void> {
+  const { page } = office;
+  const address = await addPerson(office, 'sizzy');
+  const large = { to: address, subject: 'Plans', body: `${'x'.repeat(98)}\r\n`.repeat(11_000) };
+  await open(page, 'Settings');
+  await page.getByRole('main').getByRole('searchbox').fill('size limit');
+
+  for (const [megabytes, code] of [
+    [1, 552],
+    [40, 250],
+  ] as const) {
+    await button(page, 'Edit limits.messageBytesMax').click();
+    if (code === 552) await check(office, 'size limit dialog');
+    await submit(page, 'Save', { 'Largest message in MB': String(megabytes) });
+    await page.getByText(`Messages can now have ${megabytes} MB`).waitFor();
+    if (code === 552) await page.getByText('mail with ordinary attachments bounces').first().waitFor();
+    if (await page.getByRole('dialog').isVisible()) await page.keyboard.press('Escape');
+
+    equal((await offer(office, large)).answer.code, code);
+    equal((await sessionOf(office, address)).capabilities[core].maxSizeUpload, megabytes * 2 ** 20);
+  }
+}
+
+export const recoveryTasks: readonly Task[] = [
+  { name: 'undeleting', run: undelete },
+  { name: 'restoring a mailbox', run: restoreMailbox },
+  { name: 'message size limit', run: changeSizeLimit },
+];
