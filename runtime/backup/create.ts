@@ -20,7 +20,7 @@ export interface BackupJob {
   readonly programVersion: string;
   /** The limit on what is read from the cluster. 0 for none. */
   readonly bytesPerSecond: number;
-  /** Waits while another backup reads the cluster, instead of failing with `cutInUse`. */
+  /** Waits while another backup reads the cluster or the target is locked, instead of failing with `cutInUse` or `backupLocked`. */
   readonly waits?: boolean;
   /** Stops the job, which then throws the reason. */
   readonly signal: AbortSignal;
@@ -53,7 +53,7 @@ export async function createBackup(job: BackupJob): Promise<BackupSummary> {
     onRetry: (error) => job.onEvent({ kind: 'retrying', error }),
   };
   const cluster = await retrying(retry, () => job.source.facts());
-  const writer = await job.repository.write(cluster);
+  const writer = await whenFree(job, 'backupLocked', () => job.repository.write(cluster));
   try {
     if (writer.replaces !== null) job.onEvent({ kind: 'resuming', backupId: writer.replaces });
     const { reading, ...copied } = await copyCut(job, cluster, writer, retry);
@@ -100,14 +100,20 @@ async function copyCut(job: BackupJob, cluster: ClusterFacts, writer: BackupWrit
 }
 
 /** Returns the time before which everything is in the cut. */
-async function beginCut(job: BackupJob, { id, replaces }: BackupWriter, retry: RetryPolicy): Promise<number> {
-  for (let waits = 0; ; waits++) {
+function beginCut(job: BackupJob, { id, replaces }: BackupWriter, retry: RetryPolicy): Promise<number> {
+  return whenFree(job, 'cutInUse', async () => {
     const startedMs = job.clock.nowMs();
+    await retrying(retry, () => job.source.begin(id, replaces ?? undefined));
+    return startedMs;
+  });
+}
+
+async function whenFree<Result>(job: BackupJob, busyCode: string, attempt: () => Promise<Result>): Promise<Result> {
+  for (let waits = 0; ; waits++) {
     try {
-      await retrying(retry, () => job.source.begin(id, replaces ?? undefined));
-      return startedMs;
+      return await attempt();
     } catch (error) {
-      if (job.waits !== true || !(error instanceof OperationError) || error.code !== 'cutInUse') throw error;
+      if (job.waits !== true || !(error instanceof OperationError) || error.code !== busyCode) throw error;
       if (waits === 0) job.onEvent({ kind: 'waiting', error });
     }
     await sleep(job.clock, backoffMs(waitMs.first, waits, waitMs.max), job.signal);

@@ -20,6 +20,8 @@ export const clickPaths: Readonly<Record<string, string>> = {
   'address list': 'Accounts',
   'address list $1': 'Accounts',
   'address remove $1': 'Accounts > Remove, beside $1',
+  'backup create': 'Backups > Back up now',
+  'backup create --second': 'Backups > Back up now',
   'cluster status': 'Cluster',
   'directory test': 'Directory > Test',
   'dkim activate': 'DKIM keys > Activate',

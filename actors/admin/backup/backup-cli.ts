@@ -17,7 +17,7 @@ export const backupCli: readonly CliRow[] = [
     options: [
       ...toOptions,
       secondOption,
-      { flags: '--wait', summary: 'wait while a backup to another target is running' },
+      { flags: '--wait', summary: 'wait while another backup or a prune is running' },
       { flags: '--rate <size>', summary: 'most data to read per second, or none (backup.rate)' },
       progressOption,
     ],
@@ -68,6 +68,7 @@ export const backupCli: readonly CliRow[] = [
         flags: '--keep <policy>',
         summary: 'what to keep, such as hourly=24,daily=7,weekly=4,monthly=12 (backup.keep)',
       },
+      { flags: '--wait', summary: 'wait up to ten minutes while the target is in use' },
       { flags: '--now', summary: 'apply the policy in full, without the delay of a day or a week' },
       { flags: '--dry-run', summary: 'show what would be removed, and change nothing' },
       progressOption,

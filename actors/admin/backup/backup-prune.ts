@@ -1,4 +1,5 @@
 /** `ringpost backup prune`. */
+import { retrying, type RetryPolicy } from '../../../runtime/backup/pacing.ts';
 import type { KeepPolicy, PruneResult } from '../../../runtime/backup/repository/protocol.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
@@ -10,6 +11,8 @@ import { defaultKeepPolicy, formatKeepPolicy, keepsFewer, parseKeepPolicy } from
 import { undoMs } from '../../operations/impacts/protocol.ts';
 import { openTarget } from './target-options.ts';
 
+/** A scheduled prune delays the next backup while it waits. */
+const lockWaitMsMax = 600_000;
 const example = '--keep daily=7,weekly=4,monthly=12';
 
 export async function runPrune(cli: Cli, input: Input): Promise<void> {
@@ -38,7 +41,16 @@ export async function runPrune(cli: Cli, input: Input): Promise<void> {
   const progress = startProgress(cli.io, cli.clock, 'MiB', input.flag('progress'));
   const report = (doneBytes: number, totalBytes: number): void =>
     progress.report(Math.round(doneBytes / 2 ** 20), totalBytes === 0 ? null : Math.min(1, doneBytes / totalBytes));
-  const result = await repository.prune(rules, { isDryRun, progress: report }).finally(() => progress.end());
+  const waiting: RetryPolicy = {
+    clock: cli.clock,
+    signal: new AbortController().signal,
+    timeoutMs: lockWaitMsMax,
+    isRetryable: ({ code }) => code === 'backupLocked' && input.flag('wait'),
+    onRetry: () => undefined,
+  };
+  const result = await retrying(waiting, () => repository.prune(rules, { isDryRun, progress: report })).finally(() =>
+    progress.end(),
+  );
   await cli.print({ ...result, isDryRun }, describe);
   if (result.spared.length === 0) return;
 

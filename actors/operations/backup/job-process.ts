@@ -41,7 +41,7 @@ export function startJobProcess(
   clock: Clock,
   script = launcher,
 ): RunningJob {
-  const flags = [...(which === 'second' ? ['--second'] : []), ...(job === 'create' ? ['--wait'] : [])];
+  const flags = [...(which === 'second' ? ['--second'] : []), ...(job === 'verify' ? [] : ['--wait'])];
   const command = startCommand(`backup ${job}`, flags, place, clock, script);
   const outcome = command.ended.then((end): JobOutcome => {
     if (end === null) return { kind: 'stopped' };

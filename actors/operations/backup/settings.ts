@@ -101,7 +101,7 @@ const firstTarget: SettingTable = {
     is: orNone('an absolute file path', (text) => (isAbsolute(text) ? text : null)),
     byDefault: '',
     does:
-      'Key file from "ringpost backup keygen" that encrypts the backups. It must exist on every node that may run ' +
+      'Key file that encrypts the backups. It must exist on every node that may run ' +
       'the schedule. With none, backups are not encrypted.',
     permission,
   },

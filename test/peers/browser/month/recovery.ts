@@ -58,6 +58,7 @@ async function restoreMailbox(office: Office): Promise<void> {
   // Another task may have set up backups.
   await node.admin('settings-set', { key: 'backup.every', value: 'none' });
 
+  await openItem(office, 'Accounts', address);
   await open(page, 'Backups');
   await button(page, 'Set up backups').click();
   await page.getByRole('dialog').waitFor();

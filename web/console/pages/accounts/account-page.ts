@@ -47,7 +47,7 @@ export function AccountPage({ address }: { readonly address: string }): VNode<an
       h('div', { class: 'columns' }, h(Details, { account, reload }), h(Storage, { account, reload })),
       may('group-list') && h(AccountGroups, { account, reload }),
       h(Holdings, { account, reload }),
-      may('mailbox-undelete') && may('mailbox-undelete-preview') && h(LostMail, { address: account.address }),
+      may('mailbox-undelete') && may('mailbox-undelete-preview') && h(LostMail, { address: account.address, reload }),
       may('mailbox-list') && h(RecentMessages, { address: account.address }),
     ]),
   );

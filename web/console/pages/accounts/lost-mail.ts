@@ -24,11 +24,11 @@ interface Props {
 
 const batchMessages = 500;
 
-export function LostMail({ address }: Props): VNode<any> {
+export function LostMail({ address, reload }: Props & { readonly reload: () => void }): VNode<any> {
   const may = useMay();
   const mayRestore = may('backup-restore-mailbox') && may('backup-task-list');
   const load = useTasks(mayRestore);
-  const undelete = () => showDialog((close) => h(Undelete, { address, onClose: () => close() }));
+  const undelete = () => showDialog((close) => h(Undelete, { address, onClose: () => close() })).then(reload);
   return h(
     Card,
     { title: 'Lost mail' },

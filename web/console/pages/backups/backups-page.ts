@@ -8,12 +8,13 @@ import { Badge, Card, Page, Stat } from '../../../common/layout.ts';
 import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
+import { withClickPaths } from '../../click-paths.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { twoLines } from '../parts.ts';
 import { settingTable } from '../settings/setting-table.ts';
 import { restoreMailbox } from './restore-dialogs.ts';
 import { setUpBackups } from './setup-dialog.ts';
-import { TaskList, useTasks } from './tasks.ts';
+import { plainError, TaskList, useTasks } from './tasks.ts';
 
 type Status = NonNullable<Answer<'backup-status'>['status']>;
 type Run = Answer<'backup-status'>['runs'][number];
@@ -67,7 +68,12 @@ function figures({
 function findings(status: Status): ComponentChildren {
   const notices = (tone: 'bad' | 'warning', found: Status['problems']) =>
     found.map(({ what, cure }) =>
-      h(Notice, { tone }, h('strong', null, `${capitalized(what)}.`), h('p', null, withHelpLinks(capitalized(cure)))),
+      h(
+        Notice,
+        { tone },
+        h('strong', null, `${capitalized(what.replace(/\.? \[\w+\]$/, ''))}.`),
+        h('p', null, withHelpLinks(capitalized(withClickPaths(cure)))),
+      ),
     );
   const unscheduled = 'Backups are not scheduled. If the server is lost, so is the mail. Choose “Set up backups”.';
   return [
@@ -88,7 +94,7 @@ const columns: readonly Column<Run>[] = [
     cell: ({ error }) =>
       twoLines(
         h(Badge, { tone: error === null ? 'good' : 'bad' }, error === null ? 'Succeeded' : 'Failed'),
-        error?.text,
+        error && plainError(error).message,
       ),
   },
   {
@@ -164,10 +170,11 @@ export function BackupsPage(): VNode<any> {
   };
 
   const maySetUp = may('settings-set') && may('settings-describe') && may('status');
+  const summary = load.value?.status?.summary;
+  // The first backup may fail because of a slip in the setup.
+  const needsSetUp = summary != null && (!summary.isScheduled || summary.lastBackup === null);
   const actions = [
-    maySetUp &&
-      load.value?.status?.summary?.isScheduled === false &&
-      h(Button, { kind: 'primary', onClick: setUp }, 'Set up backups'),
+    maySetUp && needsSetUp && h(Button, { kind: 'primary', onClick: setUp }, 'Set up backups'),
     targets.length > 0 && may('backup-task-start') && h(Button, { onClick: backUp }, 'Back up now'),
     targets.length > 0 &&
       may('backup-restore-mailbox') &&
