@@ -40,7 +40,7 @@ export const addressTaken = (address: string): OperationError =>
 export const addressOfAccount = (address: string): OperationError =>
   refused('addressExists', {
     problem: `${address} is the address of an account, so it cannot become an alias or a forward.`,
-    fix: 'choose another address.',
+    fix: 'to pass on its mail, set a forward on the account itself. Otherwise choose another address.',
   });
 
 /** @param command in quotes */

@@ -1,4 +1,4 @@
-/** Sieve scripts and vacation replies. */
+/** Sieve scripts, vacation replies and absences. */
 import type { Feature } from '../feature.ts';
 
 export default {
@@ -12,13 +12,15 @@ export default {
   extendsWords: ['account'],
   commands: async () => [
     ...(await import('../../actors/admin/sieve/account-vacation.ts')).accountVacationCli,
+    ...(await import('../../actors/admin/away/away-cli.ts')).awayCli,
     ...(await import('../../actors/admin/sieve/sieve-cli.ts')).sieveCli,
   ],
   endpoints: async () => [
     ...(await import('../../actors/admin/sieve/account-vacation.ts')).accountVacationAdmin,
+    (await import('../../actors/admin/away/away-admin.ts')).accountAway,
     ...(await import('../../actors/admin/sieve/sieve-admin.ts')).sieveAdmin,
     (await import('../../actors/admin/sieve/forward-list.ts')).forwardList,
   ],
   jmapMethods: async () => (await import('../../actors/edge/jmap/sending/sieve.ts')).sieveMethods,
-  lifeCycle: async () => [...(await import('../../actors/admin/sieve/holdings.ts')).sieveHoldings],
+  lifeCycle: async () => [...(await import('../../actors/admin/sieve/holdings.ts')).sieveHoldings, ...(await import('../../actors/admin/away/holdings.ts')).awayHoldings],
 } satisfies Feature;

@@ -30,6 +30,13 @@ export function formatDuration(ms: number): string {
 export const formatTime = (at: number | string): string =>
   (times ??= new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })).format(new Date(at));
 
+/** Returns the last day of a period with this exclusive end. It adds the time, unless that is midnight here. */
+export function formatLastDay(untilMs: number): string {
+  return new Date(untilMs).setHours(0, 0, 0, 0) === untilMs
+    ? new Date(untilMs - 1).toLocaleDateString(undefined, { dateStyle: 'full' })
+    : new Date(untilMs).toLocaleString(undefined, { dateStyle: 'full', timeStyle: 'short' });
+}
+
 /** `5 min ago`, `in 2 h`. */
 export function formatRelative(at: number | string): string {
   const agoMs = Date.now() - new Date(at).getTime();

@@ -16,7 +16,7 @@ import {
 } from '../account/address-scan.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query, targetOf } from '../directory.ts';
-import { type Account, type Holding, type Item, keptById, pausedIf } from '../life-cycle/holding.ts';
+import { type Account, type Ending, type Holding, type Item, keptById, pausedIf } from '../life-cycle/holding.ts';
 import { addressRemove, listedAddress } from './address-admin.ts';
 import { forwardSuspension } from './forward-suspension.ts';
 import { membershipSteps, sendAsSteps } from './owner-steps.ts';
@@ -33,8 +33,9 @@ const forward: Holding = {
     if (stored === undefined) return [];
     const { targets, keepsCopy } = stored;
     const undo = commandLine('account set', [account.address], { forward: targets, keep: keepsCopy });
+    const undoRequests = [['account-set', { address: account.address, forward: { targets, keepsCopy } }]] as const;
     const label = `to ${targets.join(', ')}${keepsCopy ? '' : ', without a copy'}`;
-    return [pausedIf(stored.isPaused, { id: 'forward', label, ending: { effect: 'End it.', undo } })];
+    return [pausedIf(stored.isPaused, { id: 'forward', label, ending: { effect: 'End it.', undo, undoRequests } })];
   },
   async end(context, { addresses: own, mailboxId }) {
     for (const address of own.toReversed()) {
@@ -46,6 +47,8 @@ const forward: Holding = {
   suspend: forwardSuspension,
   restore: { unchanged: 'The command restores and prints it, unless it was paused.' },
 };
+
+const revocation = (address: string, sender: string): Ending => ({ effect: 'Revoke it.', undo: commandLine('account send-as', [address], { grant: sender }) , undoRequests: [['account-send-as', { address, grant: [sender], revoke: [] }]] });
 
 const sendAs: Holding = {
   ...keptById,
@@ -60,7 +63,7 @@ const sendAs: Holding = {
       .map((sender) => ({
         id: sender,
         label: `may send as ${sender}`,
-        ending: { effect: 'Revoke it.', undo: commandLine('account send-as', [address], { grant: sender }) },
+        ending: revocation(address, sender),
       }));
   },
   async end(context, { accountId }, sender) {
@@ -94,7 +97,7 @@ const delegates: Holding = {
     (await delegatesOf(context, account)).map(({ id, address, sender }) => ({
       id,
       label: `${address} as ${sender}`,
-      ending: { effect: 'Revoke it.', undo: commandLine('account send-as', [address], { grant: sender }) },
+      ending: revocation(address, sender),
     })),
   async end(context, account, id) {
     const found = (await delegatesOf(context, account)).find((each) => each.id === id);
@@ -121,7 +124,7 @@ const aliases: Holding = {
       .map(({ address }) => ({
         id: address,
         label: address,
-        ending: { effect: 'Remove it.', undo: commandLine('address add', [address], { to: account.address }) },
+        ending: { effect: 'Remove it.', undo: commandLine('address add', [address], { to: account.address }), undoRequests: [['address-add', { address, targets: [account.address], type: 'alias', keep: null }]] as const },
       }));
     const derived = (await withAliasDomains(context, account.addresses))
       .filter((address) => !account.addresses.includes(address) && seesAddress(context.caller, address))
@@ -154,11 +157,12 @@ async function membership(
   const options = { forward: target.targets, keep: keptBy ?? false };
   const add = await targetsAmong(context, target.targets, names);
   // "address set" cannot bring back the copy that a forward keeps.
-  const undo =
-    keptBy !== null && names.includes(keptBy)
+  const isKeeper = keptBy !== null && names.includes(keptBy);
+  const undoRequests: Ending['undoRequests'] = isKeeper ? [['address-remove', { address: id }], ['address-add', { address: id, targets: target.targets, type: 'forward', keep: keptBy }]] : [['address-set', { address: id, add }]];
+  const undo = isKeeper
       ? `${commandLine('address remove', [id])} && ${commandLine('address add', [id], options)}`
       : commandLine('address set', [id], { add });
-  return { ...item, ending: { effect: 'Take the account off it.', undo } };
+  return { ...item, ending: { effect: 'Take the account off it.', undo, undoRequests } };
 }
 
 const memberships: Holding = {

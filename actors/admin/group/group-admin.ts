@@ -19,7 +19,7 @@ import { type Address, domainOfAddress, parseAddress, parseDomain } from '../../
 import type { Access, UserNotice } from '../access/access.ts';
 import { holds } from '../access/roles.ts';
 import { accountDomains, byAccount, seesAddress } from '../access/scope.ts';
-import { addressesAtOnceMax } from '../account/address-scan.ts';
+import { addressesAtOnceMax, grantHolders } from '../account/address-scan.ts';
 import {
   afterRetarget,
   createAddress,
@@ -29,7 +29,7 @@ import {
 } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { addressOfAccount, addressTaken } from '../codes.ts';
-import { ask, findEntry, requireDomain, targetOf } from '../directory.ts';
+import { ask, findEntry, query, requireDomain, targetOf } from '../directory.ts';
 import { discardHeldMail } from '../held/holdings.ts';
 import { resolveAccount } from '../life-cycle/walk.ts';
 import { requireFeature } from '../require-feature.ts';
@@ -48,7 +48,7 @@ import {
 } from './lookup.ts';
 import { hasMailbox, MemberResolver, naming } from './members.ts';
 import { applySettings, detachedNote, mailboxAddress, type SettingArgs, settingArgs } from './settings.ts';
-import type { ListedGroup } from './shapes.ts';
+import type { ListedGroup, ShownGroup } from './shapes.ts';
 
 const namedMailboxes = (args: SettingArgs): string[] =>
   [mailboxAddress(args, 'sharedMailbox'), mailboxAddress(args, 'archive')].filter((one) => one !== null);
@@ -226,10 +226,27 @@ export const groupShow = adminRow({
   name: 'group-show',
   permission: 'address.read',
   summary: 'Show the settings of a group',
-  args: z.strictObject({ address: z.string() }),
-  access: byAccount,
-  run: async (context, { address }) => await shownGroup(context, await requireGroup(context, address)),
+  args: z.strictObject({ address: z.string(), withSenders: z.boolean().optional() }),
+  access: { ...byAccount, also: [{ permission: 'account.read', when: ({ withSenders }) => withSenders === true }] },
+  async run(context, args): Promise<ShownGroup> {
+    const group = await shownGroup(context, await requireGroup(context, args.address));
+    if (args.withSenders !== true) return group;
+
+    const senders = (await grantHolders(context, [group.address, `@${domainOfAddress(group.address)}`]))
+      .filter(({ address }) => seesAddress(context.caller, address))
+      .map(({ address, sendAs = [] }) => ({ address, isForDomain: !sendAs.includes(group.address) }));
+    return { ...group, senders: senders.sort((a, b) => (a.address < b.address ? -1 : 1)) };
+  },
 });
+
+const memberDomainsMax = 10;
+
+async function memberDomainsOf(context: AdminContext, { id }: Group): Promise<Pick<ShownGroup, 'memberDomains'>> {
+  // Members are sorted by address, so the domains follow each other.
+  const { members } = await query(context, groups.ref(id), { kind: 'members', after: '@', limit: memberDomainsMax });
+  const domains = members.filter(({ address }) => address.startsWith('@') && seesAddress(context.caller, address));
+  return domains.length === 0 ? {} : { memberDomains: domains.map(({ address }) => address.slice(1)) };
+}
 
 export const groupList = adminRow({
   name: 'group-list',
@@ -258,6 +275,7 @@ export const groupList = adminRow({
     );
     return await mapBounded(visible, addressesAtOnceMax, async ({ group, ...relation }) => ({
       ...(await shownGroup(context, group)),
+      ...(await memberDomainsOf(context, group)),
       ...relation,
     }));
   },

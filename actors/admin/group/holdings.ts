@@ -79,7 +79,8 @@ const memberships: Holding = {
       const item = { id: address, label: address };
       if (sharedMailboxId === account.mailboxId) return [{ ...item, keptBecause: 'It is the mailbox of the group.' }];
       const undo = commandLine('group add-member', [address, ...subscribed]);
-      return [{ ...item, ending: { effect: 'Take the account out of it.', undo } }];
+      const undoRequests = [['group-change-members', { address, add: subscribed }]] as const;
+      return [{ ...item, ending: { effect: 'Take the account out of it.', undo, undoRequests } }];
     }),
   async end(context, account, address) {
     const found = (await groupsOfAccount(context, account)).find(({ group }) => group.address === address);
@@ -147,7 +148,7 @@ const ownerships: Holding = {
       .map(({ address, owners }) => ({
         id: address,
         label: owners.length === 1 ? `${address} (its only owner)` : address,
-        ending: { effect: 'End the ownership.', undo: commandLine('group set', [address], { owner }) },
+        ending: { effect: 'End the ownership.', undo: commandLine('group set', [address], { owner }), undoRequests: [['group-set', { address, addOwners: [owner] }]] },
       })),
   async end(context, { accountId }, address) {
     await ask(context, groups.ref((await requireGroup(context, address)).id), { kind: 'forget', ownerId: accountId });

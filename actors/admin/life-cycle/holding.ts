@@ -160,7 +160,14 @@ export interface Ending {
   readonly undo: string;
   /** Replaces `undo` for callers who may read mail, and so may name folders. */
   readonly fullUndo?: string;
+  /** The requests that do what the commands do, in order. With `fullUndo`, only its readers get them. */
+  readonly undoRequests?: readonly UndoRequest[];
+  /** Replaces an `undo` that names a command in the console, if no request can do it. */
+  readonly undoHint?: string;
 }
+
+/** The console sends it like any other request, so the permissions, notices and audit records of its endpoint apply. */
+export type UndoRequest = readonly [endpoint: string, args: object];
 
 /** States why a step has nothing to do. The reference prints it. */
 export interface Unchanged {

@@ -78,6 +78,7 @@ async function passwordChange(
       ...(enabled ? [] : ['The account stays disabled.']),
     ].join(' '),
     undo: `Set another one: ${commandLine('account passwd', [account.address])}`,
+    undoHint: 'Set another one with Reset password.',
   };
   let hash: string | undefined;
   const set = (): Promise<void> =>
@@ -124,7 +125,8 @@ export const accountSecure = adminRow({
     if (isInDirectory) {
       const effect = 'Disable it, because its password is in the directory. Mail still arrives.';
       const undo = `Change the password there, and then: ${commandLine('account enable', [account.address])}`;
-      await lockdown.change({ kind: 'login', title: 'Login', label: account.address, effect, undo }, () =>
+      const undoHint = 'Change the password there, and then choose Enable.';
+      await lockdown.change({ kind: 'login', title: 'Login', label: account.address, effect, undo, undoHint }, () =>
         accountEnable.handle(context, { address: account.address, enabled: false }, noUpload),
       );
     }
@@ -161,7 +163,8 @@ export const accountOffboard = adminRow({
     const lockdown = new Lockdown(context, account, dryRun);
     const { set } = await passwordChange(context, account, lockdown, null);
     const login = { kind: 'login', title: 'Login', label: address, effect: 'Disable it. Mail still arrives.' };
-    await lockdown.change({ ...login, undo: commandLine('account enable', [address]) }, () =>
+    const enable = ['account-enable', { address, enabled: true }] as const;
+    await lockdown.change({ ...login, undo: commandLine('account enable', [address]), undoRequests: [enable] }, () =>
       accountEnable.handle(context, { address, enabled: false }, noUpload),
     );
     await lockdown.endAll('offboard', set);
@@ -172,7 +175,9 @@ export const accountOffboard = adminRow({
     if (reply != null) {
       const vacation = { subject: null, text: reply, fromMs: null, untilMs: null, days: 7 };
       const change = { kind: 'reply', title: 'Automatic reply', label: address, effect: 'Send it to each sender.' };
-      await lockdown.change({ ...change, undo: commandLine('account vacation', [address], { off: true }) }, () =>
+      const undo = commandLine('account vacation', [address], { off: true });
+      const undoRequests = [['account-vacation', { address, vacation: null }]] as const;
+      await lockdown.change({ ...change, undo, undoRequests }, () =>
         accountVacation.handle(context, { address, vacation }, noUpload),
       );
     }
@@ -208,11 +213,12 @@ async function handOver(context: AdminContext, lockdown: Lockdown, address: stri
     title: 'Old mail',
     label: user,
     effect: `Let them read it in Shared/${address}.`,
+    undoRequests: [['shared-revoke', { address, user }]] as const,
   };
   await lockdown.change({ ...read, undo: commandLine('shared revoke', [address, user]) }, () =>
     sharedGrant.handle(context, { address, user, rights: 'read' }, noUpload),
   );
-  const forward = { kind: 'handOverNewMail', title: 'New mail', label: user, effect: 'Forward it to them.' };
+  const forward = { kind: 'handOverNewMail', title: 'New mail', label: user, effect: 'Forward it to them.', undoRequests: [['account-set', { address, forward: { targets: [], keepsCopy: false } }]] as const };
   const end = commandLine('account set', [address], { forward: 'none' });
   await lockdown.change({ ...forward, undo: keepsCopy ? end : `${end} && ${undeleteForwarded(address)}` }, () =>
     setAccountForward(context, address, [user], keepsCopy).catch((error: unknown) => {

@@ -1,7 +1,7 @@
 /** The arguments and answers of `accountEnd`, `accountSecure` and `accountOffboard` in `life-cycle-admin.ts`. */
 import { z } from 'zod';
 import { vacationNotice } from '../sieve/account-vacation.ts';
-import type { Holding } from './holding.ts';
+import type { Ending, Holding } from './holding.ts';
 import type { ListedHolding } from './walk.ts';
 
 /** `account-show` returns the kinds and ids for `withHoldings`. */
@@ -23,11 +23,9 @@ export const offboardArgs = z.strictObject({
 });
 
 /** One thing that was done, or that a dry run would do. */
-export interface Change extends Pick<Holding, 'kind' | 'title'> {
+export interface Change extends Pick<Holding, 'kind' | 'title'>, Omit<Ending, 'fullUndo'> {
   readonly id: string;
   readonly label: string;
-  readonly effect: string;
-  readonly undo: string;
 }
 
 export interface EndAnswer {

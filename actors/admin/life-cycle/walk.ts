@@ -111,6 +111,7 @@ export async function furtherEndPermissions(
   return secure === 'end' && !(await isShared(context, address)) ? [] : ['account.write'];
 }
 
-export function visibleEnding({ caller }: AdminContext, { effect, undo, fullUndo = undo }: Ending): Ending {
-  return { effect, undo: holds(caller, 'mail.read') ? fullUndo : undo };
+export function visibleEnding({ caller }: AdminContext, { fullUndo, ...ending }: Ending): Ending {
+  if (fullUndo === undefined) return ending;
+  return holds(caller, 'mail.read') ? { ...ending, undo: fullUndo } : { effect: ending.effect, undo: ending.undo };
 }

@@ -87,6 +87,7 @@ async function listQueued(context: AdminContext, account: Account): Promise<Item
   const ending = {
     effect: 'Hold it.',
     undo: commandLine('queue release', [], { account: account.address, yes: true }),
+    undoHint: 'Release the messages on the page Queue.',
   };
   return [
     ...(counts.waiting === 0 ? [] : [{ id: 'waiting', label: entries(counts.waiting), ending }]),

@@ -27,21 +27,24 @@ function summaryOf({ rights, folders }: Levels): string {
 }
 
 async function endingOf(context: AdminContext, owner: Owner, user: string, levels: Levels): Promise<Ending> {
-  const grant = (rights: Rights, folder: string | false): string =>
-    commandLine('shared grant', [owner.address, user, levelOf(rights)], { folder });
+  const grant = (rights: Rights, folder: string | false) => ({
+    command: commandLine('shared grant', [owner.address, user, levelOf(rights)], { folder }),
+    request: ['shared-grant', { address: owner.address, user, rights: levelOf(rights), folder: folder || null }] as const,
+  });
+  const ofMailbox = grant(levels.rights, false);
   const effect = 'Revoke the rights.';
-  if (levels.folders.length === 0) return { effect, undo: grant(levels.rights, false) };
+  if (levels.folders.length === 0) return { effect, undo: ofMailbox.command, undoRequests: [ofMailbox.request] };
   const folders = await query(context, mailboxes.ref(owner.mailboxId), { kind: 'folders' });
   const names = new Map<FolderId, string>(folders.map(({ folderId, name }) => [folderId, name]));
   // Folders come first, because an entry can deny what the rights on the mailbox allow.
-  const commands = [
+  const steps = [
     ...levels.folders.flatMap(([id, rights]) => (names.has(id) ? [grant(rights, names.get(id)!)] : [])),
-    ...(levels.rights === '' ? [] : [grant(levels.rights, false)]),
+    ...(levels.rights === '' ? [] : [ofMailbox]),
   ];
   const undo = 'Share the folders again. An admin finds the commands in the audit log.';
   // The permission to read mail does not cover the folder names of another domain.
   if (!seesAddress(context.caller, owner.address)) return { effect, undo: 'The owner shares the folders again.' };
-  return { effect, undo, fullUndo: commands.join(' && ') };
+  return { effect, undo, fullUndo: steps.map(({ command }) => command).join(' && '), undoRequests: steps.map(({ request }) => request) };
 }
 
 /** Returns all grants on the other mailboxes in which the account has rights or has passed some on. */

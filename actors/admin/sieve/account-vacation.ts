@@ -111,7 +111,7 @@ async function noticeOf(cli: Cli, input: Input): Promise<VacationNotice | null |
 }
 
 /** @param intoDayMs is added to a date without a time */
-function timeOption(input: Input, name: string, intoDayMs: number): number | null {
+export function timeOption(input: Input, name: string, intoDayMs: number): number | null {
   const text = input.option(name)?.trim();
   if (text === undefined) return null;
   const [, day = '', clock] =

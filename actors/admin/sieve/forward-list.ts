@@ -26,16 +26,17 @@ export const forwardList = adminRow({
   name: 'forward-list',
   permission: 'account.read',
   summary: 'List everything that forwards mail to other servers',
-  args: z.strictObject({}),
+  /** `withLocal` also lists the targets on this server of each account's forward. */
+  args: z.strictObject({ withLocal: z.boolean().default(false) }),
   access: { scope: 'filtered', also: [{ permission: 'address.read' }] },
-  async run(context): Promise<readonly OutsideForward[]> {
+  async run(context, { withLocal }): Promise<readonly OutsideForward[]> {
     const hosted = new Set(await allDomains(context));
     const isOutside = (target: string): boolean => !hosted.has(domainOfAddress(target).toLowerCase());
     const references = await searchAddresses(context, ['targets', 'filteredBy']);
     const found = await mapBounded(
       references.filter(({ address }) => seesAddress(context.caller, address)),
       addressesAtOnceMax,
-      (reference) => forwardsOf(context, reference, isOutside),
+      (reference) => forwardsOf(context, reference, isOutside, withLocal),
     );
     const ofDomains = (await domainRoles(context, isOutside)).map(({ domain, role, address }) => ({
       address: `${role === 'catchAll' ? '*' : role}@${domain}`,
@@ -53,6 +54,7 @@ async function forwardsOf(
   context: AdminContext,
   { address, target, isFiltered }: Reference,
   isOutside: (target: string) => boolean,
+  withLocal: boolean,
 ): Promise<OutsideForward[]> {
   const all = onwardTargets(target);
   const targets = all.filter(isOutside);
@@ -68,7 +70,7 @@ async function forwardsOf(
     .filter(({ kind, text, hasVariables }) => kind !== 'fileinto' && (hasVariables || isOutside(text)))
     .map(({ text, hasVariables }) => (hasVariables ? 'a computed address' : text));
   return [
-    { address, type: 'account', targets, staysHere: hasLocal || target.forward?.keepsCopy === true },
+    { address, type: 'account', targets: withLocal ? all : targets, staysHere: (hasLocal && !withLocal) || target.forward?.keepsCopy === true },
     { address, type: 'sieve', targets: [...new Set(redirects)], staysHere: null },
   ];
 }

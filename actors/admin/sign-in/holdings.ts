@@ -78,7 +78,8 @@ const identity: Holding = {
     if (bound === null && !(await isOffered(context))) return [];
     const label =
       bound === null ? 'the user who has this address at the provider' : `user ${bound.user} of the provider`;
-    return [{ id: 'provider', label, ending: { effect: 'Block it.', undo } }];
+    const undoRequests = [['account-second-factor-reset', { address: account.address }]] as const;
+    return [{ id: 'provider', label, ending: { effect: 'Block it.', undo, undoRequests } }];
   }),
   end: blockSingleSignOn,
   restore: restoreIdentity,
@@ -117,7 +118,7 @@ const links: Holding = {
     const stamps = await query(context, refOf(account), { kind: 'linkStamps' }).catch(nullIfUnsupported);
     const count = stamps?.filter((stamp) => stamp === current).length ?? 0;
     const undo = `Create a new one: ${commandLine('sign-in-link', [], { account: account.address })}`;
-    const ending = { effect: 'Revoke them, and end all browser sessions.', undo };
+    const ending = { effect: 'Revoke them, and end all browser sessions.', undo, undoHint: 'The user signs in again.' };
     return count === 0 ? [] : [{ id: 'all', label: `${count} unused`, ending }];
   }),
   end: async (context, account) => void (await ask(context, refOf(account), { kind: 'revoke', id: null })),

@@ -47,6 +47,8 @@ export interface FilteredMail extends CopiedMail {
 export interface Arrival {
   readonly mail: FilteredMail;
   readonly recipient: Recipient;
+  /** All local recipients that get the message in the same step. */
+  readonly alongside?: readonly Recipient[];
   /** The mailboxes whose scripts have sent this message on, in order. */
   readonly through: readonly string[];
   /** The number of redirects and replies in this cluster that led to it. */

@@ -7,6 +7,7 @@
  */
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { conformantAddress, hasNonAsciiLocalPart } from '../../mail/address.ts';
 import { nothingWished, wantsReport } from '../../mail/dsn-wishes.ts';
 import {
@@ -30,9 +31,10 @@ import type {
   VacationAction,
 } from '../../mail/sieve/actions.ts';
 import { blockScriptName } from '../../mail/sieve/generated-scripts.ts';
-import { parseSharedName } from '../../user-data/mailbox/protocol.ts';
+import { type Deputy, parseSharedName } from '../../user-data/mailbox/protocol.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { liveKeepMs } from '../discard-time.ts';
+import { destinationCount } from '../routing/recipient-router.ts';
 import { contentOf, withAuthorEditsMarked, withEdits, withHonestEdits } from './edited-mail.ts';
 import { type Arrival, type FilterRun, isSpam, takePlanBytes } from './filtered-mail.ts';
 import { FolderFinder, hasUse } from './folder-finder.ts';
@@ -67,7 +69,7 @@ export async function withPlans(
   const runs = new Map<string, number>();
   for (let from = 0; from < recipients.length; from += runsAtOnceMax) {
     const batch = recipients.slice(from, from + runsAtOnceMax);
-    planned.push(...(await Promise.all(batch.map((recipient) => withPlan(run, { ...shared, recipient }, runs)))));
+    planned.push(...(await Promise.all(batch.map((recipient) => withPlan(run, { ...shared, recipient, alongside: recipients }, runs)))));
   }
   return planned;
 }
@@ -117,17 +119,22 @@ async function planOfBlock(run: FilterRun, { recipient }: Arrival): Promise<Filt
 async function plansOfFilter(
   run: FilterRun,
   arrival: Arrival,
-  { script, vacation }: MailboxFilter,
+  { script, vacation, away }: MailboxFilter,
 ): Promise<FilterPlans> {
-  const notice = vacation === null ? null : actionOfNotice(vacation, arrival.mail.message.receivedAtMs);
-  const complete = (plan: FilterPlan, own: VacationAction | undefined, isWanted: boolean): Promise<FilterPlan> =>
-    withSends(run, arrival, { ...plan, script: script?.name ?? null }, own ?? (isWanted ? notice : null));
+  const awayNotice = away?.reply == null ? null : { subject: null, text: away.reply, fromMs: null, untilMs: away.untilMs, days: 7 };
+  const chosen = awayNotice ?? vacation;
+  const notice = chosen === null ? null : actionOfNotice(chosen, arrival.mail.message.receivedAtMs);
+  const complete = async (plan: FilterPlan, own: VacationAction | undefined, isWanted: boolean): Promise<FilterPlan> => {
+    const copied = isWanted && away?.deputy?.getsCopies === true ? await withCopyFor(run, arrival, plan, away.deputy) : plan;
+    const sendsNotice = isWanted && (own === undefined || awayNotice !== null);
+    return await withSends(run, arrival, { ...copied, script: script?.name ?? null }, sendsNotice ? notice : (own ?? null));
+  };
   if (script === null) return { filter: await complete(keeping, undefined, true) };
   const { compiled } = script;
   if (compiled.script === null) {
     return { filter: await complete({ ...keeping, problems: [lineOf(compiled.problem)] }, undefined, true) };
   }
-  const { result, folders, ifDuplicate } = await runScript(run, compiled.script, arrival, notice !== null);
+  const { result, folders, ifDuplicate } = await runScript(run, compiled.script, arrival, notice !== null || away !== undefined);
   const planOfResult = async (each: SieveResult): Promise<FilterPlan> => {
     const plan = await planOfActions(run, arrival, each, folders);
     // The account's notice does not answer what the script discards, rejects or files as junk.
@@ -198,6 +205,33 @@ async function planOfActions(
 
   const keepMs = (await liveKeepMs(run.core, run.options)) ?? 0;
   return keepMs === 0 ? plan : { ...plan, keepMs };
+}
+
+/** Adds a copy for the deputy of an owner who is away, unless the deputy gets the message anyway. */
+async function withCopyFor(run: FilterRun, arrival: Arrival, plan: FilterPlan, deputy: Deputy): Promise<FilterPlan> {
+  if (isSpam(arrival)) return plan;
+
+  const through = [...arrival.through, arrival.recipient.mailboxId];
+  const others = [...(arrival.alongside ?? []), ...plan.redirects.flatMap(({ local }) => local)];
+  const served = [...through, ...others.map(({ mailboxId }) => mailboxId)];
+  const { exists, enabled, address, mailboxId } = await run.core.query(accounts.ref(deputy.accountId), { kind: 'facts' }, run.options);
+  if (!exists || !enabled || served.includes(mailboxId)) return plan;
+
+  try {
+    requireDepth(arrival);
+    const send = await prepareRedirect(run, arrival, arrival, address, served);
+    if (destinationCount(send.routed) === 0) return plan;
+
+    const copy = await planSend(run, arrival, send, through);
+    // The sender must get no bounce for a message that has arrived.
+    const local = copy.local.filter(({ filter }) => filter?.rejection?.notifies !== true);
+    if (mayLeave(copy)) return { ...plan, redirects: [...plan.redirects, { ...copy, local }] };
+    if (local.length === 0 && copy.spooled === undefined) return plan;
+    // The mark detects only loops through other servers.
+    return { ...plan, redirects: [...plan.redirects, { ...copy, local, mark: null }] };
+  } catch (error) {
+    return { ...plan, problems: [...plan.problems, `copy for the deputy ${address}: ${reasonOf(error)}`] };
+  }
 }
 
 const mayLeave = ({ remote, post, spooled }: Onward): boolean =>

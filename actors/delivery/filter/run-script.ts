@@ -8,7 +8,7 @@ import type { SieveResult } from '../../mail/sieve/actions.ts';
 import type { SieveInput } from '../../mail/sieve/input.ts';
 import { limits } from '../../mail/sieve/limits.ts';
 import { type Compiled, compileSieve, type SieveScript } from '../../mail/sieve/script.ts';
-import { mailboxes, type VacationNotice } from '../../user-data/mailbox/protocol.ts';
+import { type Away, mailboxes, type VacationNotice } from '../../user-data/mailbox/protocol.ts';
 import type { Arrival, FilterRun } from './filtered-mail.ts';
 import { FolderFinder, hasUse } from './folder-finder.ts';
 import { withIncludes } from './included-scripts.ts';
@@ -16,6 +16,7 @@ import { withIncludes } from './included-scripts.ts';
 export interface MailboxFilter {
   readonly script: { readonly name: string; readonly compiled: Compiled } | null;
   readonly vacation: VacationNotice | null;
+  readonly away?: Away | undefined;
 }
 
 export interface ScriptOutcome {
@@ -44,8 +45,8 @@ export async function loadFilter(
   cacheByCore.set(core, compiledScripts);
   let known = compiledScripts.get(mailboxId);
   const query = { kind: 'filter', knownDigest: known?.digest ?? null } as const;
-  const { script, vacation, isPaused } = await core.query(mailboxes.ref(mailboxId), query, options);
-  if (script === null || isPaused) return { script: null, vacation };
+  const { script, vacation, away, isPaused } = await core.query(mailboxes.ref(mailboxId), query, options);
+  if (script === null || isPaused) return { script: null, vacation, away };
   if (script.source !== null || known === undefined) {
     const source = script.source ?? '';
     known = { digest: script.digest, source, compiled: await pacer.run(() => compileSieve(source)) };
@@ -58,7 +59,7 @@ export async function loadFilter(
     { name, source: known.source },
     known.compiled,
   );
-  return { script: { name, compiled }, vacation };
+  return { script: { name, compiled }, vacation, away };
 }
 
 export async function runScript(

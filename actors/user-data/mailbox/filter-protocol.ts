@@ -40,6 +40,27 @@ export interface VacationNotice {
   readonly isEnded?: true;
 }
 
+/** What applies while the owner is away. It lies over the owner's script, vacation notice and shares, and changes none of them. */
+export interface Away {
+  /** Exclusive. */
+  readonly untilMs: number;
+  /** Replaces the owner's own replies. */
+  readonly reply: string | null;
+  readonly deputy: Deputy | null;
+}
+
+export interface Deputy {
+  readonly accountId: string;
+  readonly getsCopies: boolean;
+  readonly mayRead: boolean;
+}
+
+/** These need the level 0.3.0. */
+export type AwayCommand =
+  | { readonly kind: 'setAway'; readonly away: Away | null }
+  /** Does nothing if another account is the deputy. */
+  | { readonly kind: 'removeDeputy'; readonly accountId: string };
+
 /** Each is an opaque text that changes with the scripts or with the vacation notice. */
 export type FilterStates = Readonly<Record<'scripts' | 'vacation', string>>;
 
@@ -66,6 +87,8 @@ type FilterEdit =
   | { readonly kind: 'setVacation'; readonly vacation: VacationNotice | null; readonly disabled?: VacationNotice };
 
 export type FilterQuery =
+  /** Needs the level 0.3.0. */
+  | { readonly kind: 'away' }
   | { readonly kind: 'scripts'; readonly withIds?: true }
   /** Changes when any script is stored, renamed or removed. Nodes of version 0.1.0 lack it. */
   | { readonly kind: 'scriptsDigest' }
@@ -93,6 +116,10 @@ export interface FilterAnswers {
   removeScript: Changed;
   renameScript: Changed;
   setVacation: FilterChange;
+  setAway: FilterChange;
+  removeDeputy: Record<string, never>;
+  /** Null once it has certainly ended. */
+  away: Away | null;
   scripts: readonly ScriptEntry[];
   scriptsDigest: string;
   script: { readonly source: string };
@@ -100,6 +127,7 @@ export interface FilterAnswers {
     readonly script: { readonly name: string; readonly digest: string; readonly source: string | null } | null;
     readonly vacation: VacationNotice | null;
     readonly disabled?: VacationNotice;
+    readonly away?: Away;
     /** Set if the script must not run. */
     readonly isPaused?: true;
   };

@@ -9,6 +9,7 @@ import { type CommandTable, runCommand } from '../../../runtime/actor/command-ta
 import { applyRetention, oldMail } from './age-limit.ts';
 import { appendMany } from './append-many.ts';
 import { requireIds } from './asked-ids.ts';
+import { awayTimer, expireAway, removeDeputy, setAway, storedAway } from './away.ts';
 import {
   deletedEmails,
   identities,
@@ -176,6 +177,8 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   removeScript,
   renameScript,
   setVacation,
+  setAway,
+  removeDeputy,
   setRights,
   revokeRights,
   linkShare,
@@ -233,6 +236,7 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   script,
   filter,
   filterMarks,
+  away: storedAway,
   metadata,
   metadataVersions,
   listing,
@@ -268,6 +272,7 @@ const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
   [retentionTimer, expireKept],
   [releaseTimer, releaseDue],
   [markTimer, expireMarks],
+  [awayTimer, expireAway],
   [uploadTimer, expireUploads],
   [prepareTimer, prepareOn],
   [noticeTimer, announceNotices],
@@ -308,6 +313,8 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'retargetScript',
       'pauseScript',
       'setVacation',
+      'setAway',
+      'removeDeputy',
       'pruneIndex',
       'dropIndex',
       'changeEmails',

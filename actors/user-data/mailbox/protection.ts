@@ -10,13 +10,22 @@ import { keptPathOf, protectionOf } from './kept-folders.ts';
 import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
 import { type FolderId, type Grant, type Protection, type RecoveryNote, type Rights, rightsOn } from './protocol.ts';
 import { grants, restrictRights } from './rights.ts';
-import { folderKey, type FolderRow } from './rows.ts';
+import { awayInEffect, folderKey, type FolderRow, grantInEffect } from './rows.ts';
 import { pathOf, subscribedFolder } from './target-folders.ts';
 
 const privateSuffix = ' (private)';
 
 const formerRights = ({ rights }: Protection, grant: Grant): Rights =>
   rights === null ? '' : (rights.find(([accountId]) => accountId === grant.accountId)?.[1] ?? grant.rights);
+
+/** Returns the rights of the deputy of an owner who is away, if there is one. */
+function deputyGrants(view: View): Grant[] {
+  const deputy = awayInEffect(view)?.deputy;
+  if (deputy?.mayRead !== true) return [];
+
+  const grant = grantInEffect(view, deputy.accountId);
+  return grant === undefined ? [] : [{ ...grant, accountId: deputy.accountId }];
+}
 
 /** Limits the rights on a folder to the former ones, and adds the former uses. */
 function protect(box: OpenMailbox, folder: OpenFolder, former: Protection, notes: RecoveryNote[]): void {
@@ -27,6 +36,7 @@ function protect(box: OpenMailbox, folder: OpenFolder, former: Protection, notes
     if (!entries.has(grant.accountId))
       restrictRights(box, grant.accountId, folder.id, formerRights(former, grant), false);
   }
+  if (former.rights === null) for (const { accountId } of deputyGrants(box.turn)) entries.set(accountId, '');
   for (const [accountId, rights] of entries) {
     if (restrictRights(box, accountId, folder.id, rights, true) !== rights)
       notes.push({ kind: 'notShared', folder: name, accountId, rights });
@@ -68,7 +78,7 @@ export function withoutNewReaders(
 ): OpenFolder {
   const isNewReader = (grant: Grant): boolean =>
     rightsOn(grant, folder.id).includes('r') && !formerRights(former, grant).includes('r');
-  if (!grants(box.turn).some(isNewReader)) return folder;
+  if (![...grants(box.turn), ...deputyGrants(box.turn)].some(isNewReader)) return folder;
 
   const wanted = pathOf(box, folder);
   const excess = Math.max(0, folder.row.name.length + privateSuffix.length - partCharactersMax);

@@ -10,7 +10,7 @@ import type { IncomingMessage, Recipient } from '../../mail/message.ts';
 import type { EmailFolderAnswers, EmailFolderCommand, EmailFolderQuery } from './email-folder-protocol.ts';
 import type { EmailAnswers, EmailCommand, EmailQuery, StateChange } from './email-protocol.ts';
 import type { FeedAnswers, FeedQuery } from './feed-protocol.ts';
-import type { FilterAnswers, FilterCommand, FilterQuery } from './filter-protocol.ts';
+import type { AwayCommand, FilterAnswers, FilterCommand, FilterQuery } from './filter-protocol.ts';
 import type { Folder, FolderAnswers, FolderCommand, FolderQuery } from './folder-protocol.ts';
 import type { IndexAnswers, IndexCommand, IndexQuery } from './index-protocol.ts';
 import type { MessageAnswers, MessageCommand, MessageQuery } from './message-protocol.ts';
@@ -25,7 +25,7 @@ import type { SyncAnswers, SyncCommand, SyncQuery } from './sync-protocol.ts';
 
 export * from './email-folder-protocol.ts';
 export * from './email-protocol.ts';
-export { type FilterChange, type ScriptEntry, scriptLimits, type VacationNotice } from './filter-protocol.ts';
+export { type Away, type Deputy, type FilterChange, type ScriptEntry, scriptLimits, type VacationNotice } from './filter-protocol.ts';
 export {
   type BlockId,
   type BlockPage,
@@ -124,6 +124,7 @@ export type MailboxCommand =
   | IndexCommand
   | MetadataCommand
   | FilterCommand
+  | AwayCommand
   | RightsCommand
   | PreservedCommand
   | ApplyRetention

@@ -4,10 +4,10 @@ import { holdsOf } from '../legal-holds/protocol.ts';
 import { filterKey, type FilterRow, scriptKey, scriptPrefix, type ScriptRow, sourceKey } from './filter/rows.ts';
 import { withHolds } from './holds.ts';
 import { preservationKey, type PreservationRow, stateOf } from './preserved.ts';
-import { type Rights, rightsOn } from './protocol.ts';
-import { absenceKey, folderKey, type FolderRow, type GrantRow, type HeadRow, headKey, type Key } from './rows.ts';
+import { type Away, type Rights, rightsOn } from './protocol.ts';
+import { absenceKey, awayKey, folderKey, type FolderRow, type GrantRow, type HeadRow, headKey, type Key } from './rows.ts';
 
-export const protectionRows: readonly Key[] = [preservationKey, filterKey, scriptPrefix, ['acl'], ['aclAbsence']];
+export const protectionRows: readonly Key[] = [preservationKey, filterKey, scriptPrefix, ['acl'], ['aclAbsence'], awayKey];
 
 /** @param nameOf returns the address of an account */
 export async function carryProtection(
@@ -50,6 +50,7 @@ export async function carryProtection(
     report(`${nameOf(accountId)} has ${isEmpty ? 'no' : 'fewer'} rights on this mailbox.`);
   }
 
+  if (endAway(actor, later)) report('its absence is over, because it was changed or ended.');
   if (stopScript(actor, later))
     report('its Sieve script is inactive, because it passes mail on and was changed or stopped.');
 }
@@ -65,6 +66,15 @@ function narrowed(actor: RestoredActor, before: GrantRow, now: GrantRow): GrantR
   return isSame ? before : { ...before, rights, folders };
 }
 
+/** The timer of the absence stays, and ends the filtering. */
+function endAway(actor: RestoredActor, later: LaterActor): boolean {
+  const away = actor.get<Away>(awayKey);
+  if (away === undefined || JSON.stringify(away) === JSON.stringify(later.get(awayKey))) return false;
+
+  actor.delete(awayKey);
+  return away.untilMs > actor.nowMs;
+}
+
 function stopScript(actor: RestoredActor, later: LaterActor): boolean {
   const filter = actor.get<FilterRow>(filterKey);
   if (filter?.active == null || filter.isPaused === true) return false;
@@ -75,7 +85,7 @@ function stopScript(actor: RestoredActor, later: LaterActor): boolean {
   if (running?.digest === actor.get<ScriptRow>(scriptKey(filter.active))?.digest) return false;
   if (!/\b(?:redirect|notify|include|shared\/)/i.test(actor.get<string>(sourceKey(filter.active)) ?? '')) return false;
 
-  if (filter.vacation === null) actor.delete(filterKey);
+  if (filter.vacation === null && actor.get(awayKey) === undefined) actor.delete(filterKey);
   else actor.put(filterKey, { ...filter, active: null } satisfies FilterRow);
   return true;
 }

@@ -60,6 +60,8 @@ export interface ShareLink {
   readonly unsubscribed: readonly FolderId[];
   /** Keeps the link after the account has lost its own rights there, so that those which it passed on can be found. */
   readonly hasPassedOn?: true;
+  /** Keeps the link until then, so that the mailboxes of which the account is the deputy can be found. Needs the level 0.3.0. */
+  readonly deputyUntilMs?: number;
 }
 
 export interface RightsChange {
@@ -120,7 +122,7 @@ export type RightsCommand =
       readonly withPassedOn?: true;
       readonly endsAbsence?: true;
     }
-  | { readonly kind: 'linkShare'; readonly mailboxId: string; readonly hasPassedOn?: true }
+  | { readonly kind: 'linkShare'; readonly mailboxId: string; readonly hasPassedOn?: true; readonly deputyUntilMs?: number }
   /** Does nothing if the link was renewed after `linkedMs`. */
   | { readonly kind: 'unlinkShare'; readonly mailboxId: string; readonly linkedMs: number }
   | {

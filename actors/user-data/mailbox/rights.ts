@@ -10,6 +10,7 @@ import { childOf, parseFolderName } from './folder-names.ts';
 import { forgetAccountMetadata } from './metadata.ts';
 import { findMailbox, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import {
+  type Away,
   type FolderId,
   type MailboxAnswers,
   type MailboxCommand,
@@ -22,8 +23,10 @@ import { badId, ownerRights, tooManyFolderRights, tooManyGrantees } from './refu
 import { entireMailbox, type Grant, type PassedOnRights, type Rights, rightsIn, rightsOn } from './rights-protocol.ts';
 import {
   absenceKey,
+  awayKey,
   folderKey,
   type FolderRow,
+  grantInEffect,
   grantKey,
   type GrantRow,
   type HeadRow,
@@ -120,7 +123,7 @@ function removeGrant(turn: Turn, accountId: string): void {
 }
 
 /** Changes the head, which wakes the sessions that idle in this mailbox. */
-function announce(box: OpenMailbox): void {
+export function announce(box: OpenMailbox): void {
   box.head.rightsChanges = (box.head.rightsChanges ?? 0) + 1;
   box.save();
 }
@@ -132,9 +135,20 @@ export function revokeRights(turn: Turn, command: Command<'revokeRights'>): Mail
   if (hasGrant) removeGrant(turn, accountId);
   if (command.endsAbsence && isKeyText(accountId)) endAbsence(turn, accountId);
   const alsoRevoked = withPassedOn === true ? takeBackPassedOn(turn, accountId) : [];
-  if (!hasGrant && alsoRevoked.length === 0) return { revoked: false };
+  const wasDeputy = endDeputyAccess(turn, accountId);
+  if (!hasGrant && !wasDeputy && alsoRevoked.length === 0) return { revoked: false };
   announce(box);
   return { revoked: true, ...(alsoRevoked.length > 0 && { alsoRevoked }) };
+}
+
+/** Returns true if the account could read the mailbox as a deputy. */
+function endDeputyAccess(turn: Turn, accountId: string): boolean {
+  const away = turn.get<Away>(awayKey);
+  if (away?.deputy?.accountId !== accountId || !away.deputy.mayRead) return false;
+
+  const deputy = away.deputy.getsCopies ? { ...away.deputy, mayRead: false } : null;
+  turn.put(awayKey, { ...away, deputy } satisfies Away);
+  return true;
 }
 
 /** An account that loses `a` on a folder this way also loses what it gave there. Returns the accounts that lost rights. */
@@ -250,8 +264,8 @@ export function grants(view: View): readonly Grant[] {
 function grantOf(view: View, accountId: string): (GrantRow & { readonly ownerId: string }) | null {
   const head = view.get<HeadRow>(headKey);
   if (head === undefined || head.isPurging || !isKeyText(accountId)) return null;
-  const grant = view.get<GrantRow>(grantKey(accountId));
-  return grant === undefined || view.get(absenceKey(accountId)) !== undefined
+  const grant = grantInEffect(view, accountId);
+  return grant === undefined
     ? null
     : { ...grant, ownerId: head.accountId };
 }

@@ -25,6 +25,9 @@ import type {
   ShareLink,
   Uid,
 } from './protocol.ts';
+import type { View } from '../../../runtime/actor/actor.ts';
+import type { Away } from './filter-protocol.ts';
+import { rightsIn } from './rights-protocol.ts';
 
 export type Key = readonly KeyPart[];
 export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
@@ -76,6 +79,7 @@ export const metadataKey = (accountId: string, folderId: FolderId): Key => ['md'
 export const grantKey = (accountId: string): Key => ['acl', accountId];
 /** Exists from when a suspended account leaves the group of this mailbox until it joins again. Its grant gives no access meanwhile. */
 export const absenceKey = (accountId: string): Key => ['aclAbsence', accountId];
+export const awayKey: Key = ['away'];
 /** Another mailbox on which the owner of this one may have rights. */
 export const shareKey = (mailboxId: string): Key => ['share', mailboxId];
 /** The `RemovalPeriod` of a removed mailbox that is not erased yet, and the prefix of what is saved of its account. */
@@ -350,3 +354,21 @@ export function messageOf(folderId: FolderId, uid: Uid, row: MessageRow): Messag
 
 /** Returns 0 if it is unknown. An earlier release may have copied the value of another mailbox. */
 export const createdModSeqOf = ({ added, modSeq }: MessageRow): ModSeq => Math.min(added?.[3] ?? 0, modSeq);
+
+/** Every use checks the end, so it does not depend on a timer. While the clock is in doubt, the later time counts. */
+export function awayInEffect(view: View): Away | undefined {
+  const away = view.get<Away>(awayKey);
+  return away !== undefined && view.latestMs < away.untilMs ? away : undefined;
+}
+
+/** Returns the stored rights, plus those of a deputy. A folder with an entry of its own keeps it, so a denied folder stays denied. */
+export function grantInEffect(view: View, accountId: string): GrantRow | undefined {
+  if (view.get(absenceKey(accountId)) !== undefined) return undefined;
+
+  const stored = view.get<GrantRow>(grantKey(accountId));
+  if (stored?.rights.startsWith('lr') === true) return stored;
+
+  const deputy = awayInEffect(view)?.deputy;
+  if (deputy?.accountId !== accountId || !deputy.mayRead) return stored;
+  return { folders: [], ...stored, rights: rightsIn(`lr${stored?.rights ?? ''}`) };
+}

@@ -19,7 +19,7 @@ function keyOf(mailboxId: string): Key {
   return shareKey(mailboxId);
 }
 
-export function linkShare(turn: Turn, { mailboxId, hasPassedOn }: Command<'linkShare'>): Record<string, never> {
+export function linkShare(turn: Turn, { mailboxId, hasPassedOn, deputyUntilMs }: Command<'linkShare'>): Record<string, never> {
   const box = openMailbox(turn);
   const stored = turn.get<ShareRow>(keyOf(mailboxId));
   if (stored === undefined && links(turn).length >= sharesMax) throw tooManyShares(sharesMax);
@@ -27,6 +27,7 @@ export function linkShare(turn: Turn, { mailboxId, hasPassedOn }: Command<'linkS
     unsubscribed: [],
     ...stored,
     ...(hasPassedOn && { hasPassedOn }),
+    ...(deputyUntilMs !== undefined && { deputyUntilMs: Math.max(deputyUntilMs, stored?.deputyUntilMs ?? 0) }),
     linkedMs: turn.nowMs,
   } satisfies ShareRow);
   countFolderChange(box.head);
@@ -41,7 +42,8 @@ export function receiveShare(turn: Turn, mailboxId: string): void {
 
 export function unlinkShare(turn: Turn, { mailboxId, linkedMs }: Command<'unlinkShare'>): Record<string, never> {
   const stored = turn.get<ShareRow>(keyOf(mailboxId));
-  if (stored?.linkedMs === linkedMs && stored.hasPassedOn !== true) turn.delete(keyOf(mailboxId));
+  const isKept = stored?.hasPassedOn === true || (stored?.deputyUntilMs ?? 0) > turn.earliestMs;
+  if (stored?.linkedMs === linkedMs && !isKept) turn.delete(keyOf(mailboxId));
   return {};
 }
 

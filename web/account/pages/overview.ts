@@ -1,7 +1,8 @@
 /** The storage of the account, and what happens to its mail. */
 import { type ComponentChildren, h, type VNode } from 'preact';
 import type { Overview } from '../../../actors/edge/http/self-service/shapes.ts';
-import { formatBytes, formatCount, formatNumber } from '../../common/format.ts';
+import { Button } from '../../common/button.ts';
+import { formatBytes, formatCount, formatLastDay, formatNumber } from '../../common/format.ts';
 import { Icon, type IconName } from '../../common/icons.ts';
 import { Card, Page } from '../../common/layout.ts';
 import { Link } from '../../common/router.ts';
@@ -21,7 +22,21 @@ export function OverviewPage(): VNode<any> {
   return h(
     Page,
     { title: displayName || 'Your account', description: address && `${address}${also}` },
-    loaded(load, (overview) => h('div', { class: 'columns' }, settingsCard(overview), storageCard(overview))),
+    loaded(load, (overview) => [awayNotice(overview, load.reload), h('div', { class: 'columns' }, settingsCard(overview), storageCard(overview))]),
+  );
+}
+
+function awayNotice({ away }: Overview, reload: () => void): ComponentChildren {
+  if (away === undefined) return null;
+
+  return h(
+    Notice,
+    null,
+    h('strong', null, `Your administrator has marked you as away through ${formatLastDay(away.untilMs)}.`),
+    away.reply !== null && h('p', null, 'Senders get an automatic reply.'),
+    away.getsCopies && h('p', null, `${away.deputy} gets a copy of your new mail.`),
+    away.mayRead && h('p', null, `${away.deputy} can read your mailbox.`),
+    h(Button, { isSmall: true, onClick: () => own('away-end', {}).then(reload) }, 'I am back'),
   );
 }
 

@@ -19,7 +19,7 @@ import { clientSetup, overview } from './overview.ts';
 import { passwordChange } from './password.ts';
 import { ownSpamDelete, ownSpamList, ownSpamRelease, ownSpamShow } from './quarantine.ts';
 import type { OwnCalls } from './shapes.ts';
-import { vacationSet, vacationShow } from './vacation.ts';
+import { awayEnd, vacationSet, vacationShow } from './vacation.ts';
 
 export const ownEndpoints: {
   readonly [Name in keyof OwnCalls]: OwnEndpoint<OwnCalls[Name]['args'], OwnCalls[Name]['answer']>;
@@ -34,6 +34,7 @@ export const ownEndpoints: {
   'forward-set': forwardSet,
   'vacation-show': vacationShow,
   'vacation-set': vacationSet,
+  'away-end': awayEnd,
   'filter-list': filterList,
   'filter-save': filterSave,
   'script-activate': scriptActivate,

@@ -1,6 +1,7 @@
 /** What the user can only look at: the state of the account, its storage, and the settings for mail clients. */
 import { z } from 'zod';
 import { query } from '../../../admin/directory.ts';
+import { accountAway } from '../../../admin/away/away-admin.ts';
 import { accountVacation } from '../../../admin/sieve/account-vacation.ts';
 import { servicesAt } from '../../../base/config/client-services.ts';
 import { sharedOrigin } from '../../../base/config/http-listener.ts';
@@ -18,12 +19,13 @@ export const overview = ownEndpoint({
   async run(context) {
     const { address, displayName, mailboxId, appPasswordsOnly = false } = context.account;
     const mailbox = mailboxes.ref(mailboxId);
-    const [summary, folders, forward, vacation, filters] = await Promise.all([
+    const [summary, folders, forward, vacation, filters, { away }] = await Promise.all([
       query(context, mailbox, { kind: 'summary', withAddresses: true }),
       query(context, mailbox, { kind: 'folders' }),
       currentForward(context),
       runAsOwner(context, accountVacation, {}),
       storedFilters(context),
+      runAsOwner(context, accountAway, {}),
     ]);
     return {
       address,
@@ -41,6 +43,7 @@ export const overview = ownEndpoint({
         .map(({ name, messages, sizeBytes }) => ({ name, messages, sizeBytes })),
       forward,
       vacationState: vacation.state,
+      ...(away && { away }),
       activeFilters: filters.isActive ? filters.rules.filter(({ isEnabled }) => isEnabled).length : 0,
       activeScript: filters.others.find(({ isActive }) => isActive)?.name ?? null,
     };

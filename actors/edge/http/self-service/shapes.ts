@@ -91,6 +91,9 @@ export interface Overview {
   readonly largestFolders: readonly { readonly name: string; readonly messages: number; readonly sizeBytes: number }[];
   readonly forward: Forward | null;
   readonly vacationState: Vacation['state'];
+  /** Set while an operator has marked the user as away. */
+  readonly away?: {
+ readonly untilMs: number; readonly reply: string | null; readonly deputy: string | null; readonly getsCopies: boolean; readonly mayRead: boolean };
   readonly activeFilters: number;
   /** The active script, unless it is that of the filter builder. */
   readonly activeScript: string | null;
@@ -176,6 +179,7 @@ export interface OwnCalls {
   'forward-show': { args: Empty; answer: Forwarding };
   'forward-set': { args: { targets: string[]; keepsCopy: boolean }; answer: Forwarding };
   'vacation-show': { args: Empty; answer: Vacation };
+  'away-end': { args: Empty; answer: Empty };
   'vacation-set': {
     args: { vacation: (VacationText & Record<'fromMs' | 'untilMs', number | null>) | null };
     answer: Vacation;

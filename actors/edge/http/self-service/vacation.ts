@@ -1,5 +1,6 @@
-/** The vacation reply of the user's own account. */
+/** The vacation reply of the user's own account, and the end of an absence that an operator has set. */
 import { z } from 'zod';
+import { accountAway } from '../../../admin/away/away-admin.ts';
 import { accountVacation, vacationNotice } from '../../../admin/sieve/account-vacation.ts';
 import { ownEndpoint, runAsOwner } from './endpoint.ts';
 
@@ -15,4 +16,13 @@ export const vacationSet = ownEndpoint({
   args: z.strictObject({ vacation: vacationNotice.nullable() }),
   audited: ({ vacation }) => ({ enabled: vacation !== null }),
   run: (context, args) => runAsOwner(context, accountVacation, args),
+});
+
+export const awayEnd = ownEndpoint({
+  effect: 'change',
+  args: z.strictObject({}),
+  async run(context) {
+    await runAsOwner(context, accountAway, { away: null });
+    return {};
+  },
 });

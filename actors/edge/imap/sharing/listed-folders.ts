@@ -88,8 +88,8 @@ export async function foldersBehind(
   }));
 }
 
-async function unlink(dialogue: Dialogue, { mailboxId, linkedMs, hasPassedOn }: ShareLink): Promise<void> {
-  if (hasPassedOn === true) return;
+async function unlink(dialogue: Dialogue, { mailboxId, linkedMs, hasPassedOn, deputyUntilMs = 0 }: ShareLink): Promise<void> {
+  if (hasPassedOn === true || deputyUntilMs > dialogue.edge.clock.nowMs()) return;
   const ref = mailboxes.ref(ownMailboxId(dialogue));
   try {
     await dialogue.edge.core.ask(ref, { kind: 'unlinkShare', mailboxId, linkedMs }, dialogue.options);

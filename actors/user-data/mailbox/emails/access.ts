@@ -9,7 +9,7 @@ import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { isKeyText } from '../../../../runtime/store/keys.ts';
 import { allRights, type FolderId, hasAnyRight, type ModSeq, type Rights, rightsOn, type Viewer } from '../protocol.ts';
 import { noSuchMailbox } from '../refusals.ts';
-import { absenceKey, folderKey, type FolderRow, grantKey, type GrantRow, type HeadRow, headKey } from '../rows.ts';
+import { folderKey, type FolderRow, grantInEffect, type GrantRow, type HeadRow, headKey } from '../rows.ts';
 import { type Copy, type EmailRow, isVisible } from './rows.ts';
 
 const foldersMax = 10_000;
@@ -34,7 +34,7 @@ export function findAccess(view: View, viewer: Viewer): Access | null {
   if (head === undefined || head.isPurging) return null;
   if (viewer === null) return new Access(view, head, null);
   const grant =
-    isKeyText(viewer) && view.get(absenceKey(viewer)) === undefined ? view.get<GrantRow>(grantKey(viewer)) : undefined;
+    isKeyText(viewer) ? grantInEffect(view, viewer) : undefined;
   return grant === undefined ? null : new Access(view, head, grant);
 }
 

@@ -2,7 +2,7 @@
 import type { VacationNotice } from '../filter-protocol.ts';
 import type { Key } from '../rows.ts';
 
-/** Exists exactly while a script is active or a vacation notice is set. */
+/** Exists exactly while a script is active, a vacation notice is set, or the owner is away. */
 export const filterKey: Key = ['filter'];
 export const filterStatesKey: Key = ['filterStates'];
 export const disabledVacationKey: Key = ['disabledVacation'];

@@ -20,7 +20,7 @@ import {
 } from '../filter-protocol.ts';
 import { addressesMax } from '../quota.ts';
 import { noSuchMailbox } from '../refusals.ts';
-import { type HeadRow, headKey } from '../rows.ts';
+import { awayInEffect, awayKey, type HeadRow, headKey } from '../rows.ts';
 import {
   disabledVacationKey,
   filterKey,
@@ -139,7 +139,8 @@ export function script(view: View, { name }: Query<'script'>): FilterAnswers['sc
 export function filter(view: View, { knownDigest, withDisabled }: Query<'filter'>): FilterAnswers['filter'] {
   const { active: name, vacation, isPaused } = view.get<FilterRow>(filterKey) ?? unfiltered;
   const disabled = withDisabled && view.get<VacationNotice>(disabledVacationKey);
-  const notices = { vacation, ...(disabled && { disabled }) };
+  const away = awayInEffect(view);
+  const notices = { vacation, ...(away && { away }), ...(disabled && { disabled }) };
   const row = name === null ? undefined : view.get<ScriptRow>(scriptKey(name));
   if (name === null || row === undefined) return { script: null, ...notices };
   const source = row.digest === knownDigest ? null : sourceOf(view, name);
@@ -182,9 +183,12 @@ function advance(
 
 const idOf = (name: string, { id }: ScriptRow): string => id ?? digest([name]).slice(0, 22);
 
+/** Starts or ends filtering after a change of the row `away`. */
+export const updateFiltering = (turn: Turn): FilterChange => saveState(turn, stateOf(turn));
+
 function saveState(turn: Turn, state: FilterRow): FilterChange {
   const wasOn = isFiltered(turn);
-  const isOn = state.active !== null || state.vacation !== null;
+  const isOn = state.active !== null || state.vacation !== null || turn.get(awayKey) !== undefined;
   if (isOn) turn.put(filterKey, state);
   else if (wasOn) turn.delete(filterKey);
   const told = isOn === wasOn ? [] : tellAllFiltered(turn, isOn);
