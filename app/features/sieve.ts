@@ -22,5 +22,8 @@ export default {
     (await import('../../actors/admin/sieve/forward-list.ts')).forwardList,
   ],
   jmapMethods: async () => (await import('../../actors/edge/jmap/sending/sieve.ts')).sieveMethods,
-  lifeCycle: async () => [...(await import('../../actors/admin/sieve/holdings.ts')).sieveHoldings, ...(await import('../../actors/admin/away/holdings.ts')).awayHoldings],
+  lifeCycle: async () => [
+    ...(await import('../../actors/admin/sieve/holdings.ts')).sieveHoldings,
+    ...(await import('../../actors/admin/away/holdings.ts')).awayHoldings,
+  ],
 } satisfies Feature;

@@ -32,7 +32,13 @@ function listOf(
         // Only the directory knows the age of its password.
         ...(credential.isInLdap !== true && { createdMs }),
         ...(lastUsedMs != null && { lastUsedMs }),
-        ...(undoOf && { ending: { effect: 'Revoke it.', undo: undoOf(address, credential), undoHint: 'It cannot be brought back. A new one is needed.' } }),
+        ...(undoOf && {
+          ending: {
+            effect: 'Revoke it.',
+            undo: undoOf(address, credential),
+            undoHint: 'It cannot be brought back. A new one is needed.',
+          },
+        }),
       };
     });
   };

@@ -48,7 +48,11 @@ const forward: Holding = {
   restore: { unchanged: 'The command restores and prints it, unless it was paused.' },
 };
 
-const revocation = (address: string, sender: string): Ending => ({ effect: 'Revoke it.', undo: commandLine('account send-as', [address], { grant: sender }) , undoRequests: [['account-send-as', { address, grant: [sender], revoke: [] }]] });
+const revocation = (address: string, sender: string): Ending => ({
+  effect: 'Revoke it.',
+  undo: commandLine('account send-as', [address], { grant: sender }),
+  undoRequests: [['account-send-as', { address, grant: [sender], revoke: [] }]],
+});
 
 const sendAs: Holding = {
   ...keptById,
@@ -124,7 +128,11 @@ const aliases: Holding = {
       .map(({ address }) => ({
         id: address,
         label: address,
-        ending: { effect: 'Remove it.', undo: commandLine('address add', [address], { to: account.address }), undoRequests: [['address-add', { address, targets: [account.address], type: 'alias', keep: null }]] as const },
+        ending: {
+          effect: 'Remove it.',
+          undo: commandLine('address add', [address], { to: account.address }),
+          undoRequests: [['address-add', { address, targets: [account.address], type: 'alias', keep: null }]] as const,
+        },
       }));
     const derived = (await withAliasDomains(context, account.addresses))
       .filter((address) => !account.addresses.includes(address) && seesAddress(context.caller, address))
@@ -158,10 +166,15 @@ async function membership(
   const add = await targetsAmong(context, target.targets, names);
   // "address set" cannot bring back the copy that a forward keeps.
   const isKeeper = keptBy !== null && names.includes(keptBy);
-  const undoRequests: Ending['undoRequests'] = isKeeper ? [['address-remove', { address: id }], ['address-add', { address: id, targets: target.targets, type: 'forward', keep: keptBy }]] : [['address-set', { address: id, add }]];
+  const undoRequests: Ending['undoRequests'] = isKeeper
+    ? [
+        ['address-remove', { address: id }],
+        ['address-add', { address: id, targets: target.targets, type: 'forward', keep: keptBy }],
+      ]
+    : [['address-set', { address: id, add }]];
   const undo = isKeeper
-      ? `${commandLine('address remove', [id])} && ${commandLine('address add', [id], options)}`
-      : commandLine('address set', [id], { add });
+    ? `${commandLine('address remove', [id])} && ${commandLine('address add', [id], options)}`
+    : commandLine('address set', [id], { add });
   return { ...item, ending: { effect: 'Take the account off it.', undo, undoRequests } };
 }
 

@@ -51,7 +51,8 @@ export const accountAway = adminRow({
       ...(await accountDomains(context, address)),
       ...(away?.deputy == null ? [] : await accountDomains(context, away.deputy)),
     ],
-    alsoFor: async (args, context) => (args.away?.getsCopies === true ? await ifRuleTarget('account')(args, context) : []),
+    alsoFor: async (args, context) =>
+      args.away?.getsCopies === true ? await ifRuleTarget('account')(args, context) : [],
     notices: ({ address, away }) => (away == null ? [] : actsOf(address, away).map((act) => ({ address, act }))),
   },
   async run(context, { address, away }): Promise<AwayState> {
@@ -63,7 +64,9 @@ export const accountAway = adminRow({
     const command = { kind: 'setAway', away: away && (await prepare(context, owner, away)) } as const;
     const { newlyFiltered } = await ask(context, mailboxes.ref(mailboxId), command);
     // The mailbox's notices do the same, but later than the next message may arrive.
-    await Promise.all(newlyFiltered.map((own) => ask(context, addresses.ref(own), { kind: 'markFiltered', mailboxId })));
+    await Promise.all(
+      newlyFiltered.map((own) => ask(context, addresses.ref(own), { kind: 'markFiltered', mailboxId })),
+    );
     return await stateOf(context, owner);
   },
 });
@@ -80,15 +83,26 @@ function actsOf(address: string, { untilMs, reply, deputy, getsCopies, mayRead }
 async function prepare(context: AdminContext, owner: Holder, given: Absence): Promise<Away> {
   const { untilMs, reply, deputy, getsCopies, mayRead } = given;
   if (untilMs <= context.clock.nowMs()) {
-    throw refused('badVacationDates', { problem: 'The last day of the absence is in the past.', fix: 'choose a later day.' });
+    throw refused('badVacationDates', {
+      problem: 'The last day of the absence is in the past.',
+      fix: 'choose a later day.',
+    });
   }
   if (deputy === null && (getsCopies || mayRead || reply === null)) {
-    throw refused('badTarget', { problem: 'No deputy is named.', fix: 'name a deputy, or set only an automatic reply.' });
+    throw refused('badTarget', {
+      problem: 'No deputy is named.',
+      fix: 'name a deputy, or set only an automatic reply.',
+    });
   }
   return { untilMs, reply, deputy: deputy === null ? null : await linkDeputy(context, owner, deputy, given) };
 }
 
-async function linkDeputy(context: AdminContext, owner: Holder, text: string, { untilMs, getsCopies, mayRead }: Absence): Promise<Deputy> {
+async function linkDeputy(
+  context: AdminContext,
+  owner: Holder,
+  text: string,
+  { untilMs, getsCopies, mayRead }: Absence,
+): Promise<Deputy> {
   const { accountId, mailboxId } = await accountOf(context, text);
   const { address, enabled } = await query(context, accounts.ref(accountId), { kind: 'facts' });
   if (!enabled || accountId === owner.accountId) {
@@ -104,13 +118,19 @@ async function linkDeputy(context: AdminContext, owner: Holder, text: string, { 
     });
   }
 
-  await ask(context, mailboxes.ref(mailboxId), { kind: 'linkShare', mailboxId: owner.mailboxId, deputyUntilMs: untilMs });
+  await ask(context, mailboxes.ref(mailboxId), {
+    kind: 'linkShare',
+    mailboxId: owner.mailboxId,
+    deputyUntilMs: untilMs,
+  });
   return { accountId, getsCopies, mayRead };
 }
 
 async function stateOf(context: AdminContext, owner: Holder): Promise<AwayState> {
   const address = owner.address.normalised;
-  const stored = (await isFeatureOn(context, '0.3.0')) ? await query(context, mailboxes.ref(owner.mailboxId), { kind: 'away' }) : null;
+  const stored = (await isFeatureOn(context, '0.3.0'))
+    ? await query(context, mailboxes.ref(owner.mailboxId), { kind: 'away' })
+    : null;
   if (stored === null) return { address, away: null, notes: [] };
 
   const { untilMs, reply, deputy } = stored;
@@ -119,7 +139,9 @@ async function stateOf(context: AdminContext, owner: Holder): Promise<AwayState>
   const forward = target?.type === 'mailbox' ? target.forward : undefined;
   const notes: string[] = [];
   if (forward?.keepsCopy === false && forward.isPaused !== true)
-    notes.push('The account forwards its mail without keeping a copy. Until it keeps one, no reply is sent and the deputy gets no new mail.');
+    notes.push(
+      'The account forwards its mail without keeping a copy. Until it keeps one, no reply is sent and the deputy gets no new mail.',
+    );
   if (facts?.enabled === false) notes.push('The account of the deputy is disabled, and gets no copies.');
 
   const away = {

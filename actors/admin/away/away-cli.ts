@@ -32,7 +32,10 @@ export const awayCli: readonly CliRow[] = [
     ],
     needs: 'node',
     async run(cli, input) {
-      await cli.print(await cli.node.call(accountAway, { address: input.argument('address'), away: absenceOf(input) }), describe);
+      await cli.print(
+        await cli.node.call(accountAway, { address: input.argument('address'), away: absenceOf(input) }),
+        describe,
+      );
     },
   },
   {
@@ -50,7 +53,12 @@ export const awayCli: readonly CliRow[] = [
 
 function absenceOf(input: Input): AwayState['away'] | undefined {
   const untilMs = timeOption(input, 'until', dayMs);
-  const parts = { reply: input.option('reply'), deputy: input.option('deputy'), getsCopies: input.flag('copies'), mayRead: input.flag('access') };
+  const parts = {
+    reply: input.option('reply'),
+    deputy: input.option('deputy'),
+    getsCopies: input.flag('copies'),
+    mayRead: input.flag('access'),
+  };
   if (untilMs !== null) return { untilMs, ...parts };
 
   if (Object.values(parts).some(Boolean)) throw wrongUsage('Give the last day with --until.');

@@ -229,7 +229,8 @@ export const groupShow = adminRow({
   args: z.strictObject({ address: z.string(), withSenders: z.boolean().optional() }),
   access: { ...byAccount, also: [{ permission: 'account.read', when: ({ withSenders }) => withSenders === true }] },
   async run(context, args): Promise<ShownGroup> {
-    const group = await shownGroup(context, await requireGroup(context, args.address));
+    const stored = await requireGroup(context, args.address);
+    const group = { ...(await shownGroup(context, stored)), ...(await memberDomainsOf(context, stored)) };
     if (args.withSenders !== true) return group;
 
     const senders = (await grantHolders(context, [group.address, `@${domainOfAddress(group.address)}`]))

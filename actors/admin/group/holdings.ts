@@ -148,7 +148,11 @@ const ownerships: Holding = {
       .map(({ address, owners }) => ({
         id: address,
         label: owners.length === 1 ? `${address} (its only owner)` : address,
-        ending: { effect: 'End the ownership.', undo: commandLine('group set', [address], { owner }), undoRequests: [['group-set', { address, addOwners: [owner] }]] },
+        ending: {
+          effect: 'End the ownership.',
+          undo: commandLine('group set', [address], { owner }),
+          undoRequests: [['group-set', { address, addOwners: [owner] }]],
+        },
       })),
   async end(context, { accountId }, address) {
     await ask(context, groups.ref((await requireGroup(context, address)).id), { kind: 'forget', ownerId: accountId });

@@ -7,7 +7,7 @@ export interface ShownGroup extends Pick<GroupSettings, 'name' | 'description' |
   /** Addresses. */
   readonly owners: readonly string[];
   readonly memberCount: number;
-  /** The domains of which every account is a member. Each counts once in `memberCount`. Only `group-list` has it. */
+  /** The domains of which every account is a member. Each counts once in `memberCount`. The answers of changes omit it. */
   readonly memberDomains?: readonly string[];
   /** The accounts that may send as it. Only `group-show` has it, on request. */
   readonly senders?: readonly { readonly address: string; readonly isForDomain: boolean }[];

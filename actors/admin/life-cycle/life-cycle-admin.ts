@@ -218,7 +218,13 @@ async function handOver(context: AdminContext, lockdown: Lockdown, address: stri
   await lockdown.change({ ...read, undo: commandLine('shared revoke', [address, user]) }, () =>
     sharedGrant.handle(context, { address, user, rights: 'read' }, noUpload),
   );
-  const forward = { kind: 'handOverNewMail', title: 'New mail', label: user, effect: 'Forward it to them.', undoRequests: [['account-set', { address, forward: { targets: [], keepsCopy: false } }]] as const };
+  const forward = {
+    kind: 'handOverNewMail',
+    title: 'New mail',
+    label: user,
+    effect: 'Forward it to them.',
+    undoRequests: [['account-set', { address, forward: { targets: [], keepsCopy: false } }]] as const,
+  };
   const end = commandLine('account set', [address], { forward: 'none' });
   await lockdown.change({ ...forward, undo: keepsCopy ? end : `${end} && ${undeleteForwarded(address)}` }, () =>
     setAccountForward(context, address, [user], keepsCopy).catch((error: unknown) => {

@@ -84,7 +84,11 @@ async function listScheduled(context: AdminContext, { accountId, address }: Acco
   );
   const own = pages.flat().filter((message) => message.accountId === accountId);
   const held = own.filter(({ isHeld }) => isHeld).length;
-  const ending = { effect: 'Hold it.', undo: commandLine('scheduled release', [], { account: address, yes: true }), undoRequests: [['scheduled-control', { account: address, action: 'release', preview: false }]] as const };
+  const ending = {
+    effect: 'Hold it.',
+    undo: commandLine('scheduled release', [], { account: address, yes: true }),
+    undoRequests: [['scheduled-control', { account: address, action: 'release', preview: false }]] as const,
+  };
   const isComplete = pages.every(({ length }) => length < listedMax);
   return [
     ...(own.length === held ? [] : [{ id: 'waiting', label: messages(own.length - held), ending }]),

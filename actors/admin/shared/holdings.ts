@@ -29,7 +29,10 @@ function summaryOf({ rights, folders }: Levels): string {
 async function endingOf(context: AdminContext, owner: Owner, user: string, levels: Levels): Promise<Ending> {
   const grant = (rights: Rights, folder: string | false) => ({
     command: commandLine('shared grant', [owner.address, user, levelOf(rights)], { folder }),
-    request: ['shared-grant', { address: owner.address, user, rights: levelOf(rights), folder: folder || null }] as const,
+    request: [
+      'shared-grant',
+      { address: owner.address, user, rights: levelOf(rights), folder: folder || null },
+    ] as const,
   });
   const ofMailbox = grant(levels.rights, false);
   const effect = 'Revoke the rights.';
@@ -44,7 +47,12 @@ async function endingOf(context: AdminContext, owner: Owner, user: string, level
   const undo = 'Share the folders again. An admin finds the commands in the audit log.';
   // The permission to read mail does not cover the folder names of another domain.
   if (!seesAddress(context.caller, owner.address)) return { effect, undo: 'The owner shares the folders again.' };
-  return { effect, undo, fullUndo: steps.map(({ command }) => command).join(' && '), undoRequests: steps.map(({ request }) => request) };
+  return {
+    effect,
+    undo,
+    fullUndo: steps.map(({ command }) => command).join(' && '),
+    undoRequests: steps.map(({ request }) => request),
+  };
 }
 
 /** Returns all grants on the other mailboxes in which the account has rights or has passed some on. */

@@ -70,7 +70,12 @@ async function forwardsOf(
     .filter(({ kind, text, hasVariables }) => kind !== 'fileinto' && (hasVariables || isOutside(text)))
     .map(({ text, hasVariables }) => (hasVariables ? 'a computed address' : text));
   return [
-    { address, type: 'account', targets: withLocal ? all : targets, staysHere: (hasLocal && !withLocal) || target.forward?.keepsCopy === true },
+    {
+      address,
+      type: 'account',
+      targets: withLocal ? all : targets,
+      staysHere: (hasLocal && !withLocal) || target.forward?.keepsCopy === true,
+    },
     { address, type: 'sieve', targets: [...new Set(redirects)], staysHere: null },
   ];
 }

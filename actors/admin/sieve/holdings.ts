@@ -13,11 +13,12 @@ const dayMs = 86_400_000;
 const filterOf = (context: AdminContext, { mailboxId }: Account) =>
   query(context, mailboxes.ref(mailboxId), { kind: 'filter', knownDigest: null });
 
-/** The name alone proves nothing, because an intruder can give it to any script. */
+/** The name and the checksum prove nothing, because an intruder can give them to any script. */
 async function isBlockList(context: AdminContext, account: Account): Promise<boolean> {
   const { script } = await filterOf(context, account);
-  const { blockedOfScript } = await import('../../mail/sieve/generated-scripts.ts');
-  return blockedOfScript(script?.source ?? '') !== null;
+  const { blockedOfScript, scriptOfBlocked } = await import('../../mail/sieve/generated-scripts.ts');
+  const senders = blockedOfScript(script?.source ?? '');
+  return senders !== null && scriptOfBlocked(senders) === script?.source;
 }
 
 /** A script without a redirect counts too: it can reply with parts of a message, or hide messages from the owner. */
@@ -35,12 +36,19 @@ const activeScript: Holding = {
       const addresses = targets.map(({ text, hasVariables }) => (hasVariables ? computed : prefix + text));
       return `${targetWords[kind].verb} ${addresses.join(', ')}`;
     });
-    const label = sends.length === 0 && (await isBlockList(context, account)) ? 'the senders that the user has blocked; their mail goes to Junk' : `script "${script.name}"${sends.length === 0 ? '' : `, which ${sends.join(' and ')}`}`;
+    const label =
+      sends.length === 0 && (await isBlockList(context, account))
+        ? 'the senders that the user has blocked; their mail goes to Junk'
+        : `script "${script.name}"${sends.length === 0 ? '' : `, which ${sends.join(' and ')}`}`;
     const undo = commandLine('sieve activate', [account.address, script.name]);
     const undoRequests = [['sieve-activate', { address: account.address, name: script.name }]] as const;
     const { isPaused } = await filterOf(context, account);
     return [
-      pausedIf(isPaused, { id: 'active', label, ending: { effect: 'Deactivate it. The script is kept.', undo, undoRequests } }),
+      pausedIf(isPaused, {
+        id: 'active',
+        label,
+        ending: { effect: 'Deactivate it. The script is kept.', undo, undoRequests },
+      }),
     ];
   }),
   async end(context, { mailboxId }) {
@@ -69,7 +77,17 @@ const vacationReply: Holding = {
     if (vacation === null || (vacation.untilMs ?? Infinity) <= nowMs) return [];
     const undo = `Set it again with the text that this prints: ${commandLine('account vacation', [account.address])}`;
     const label = (vacation.fromMs ?? 0) > nowMs ? 'scheduled' : 'on';
-    return [{ id: 'vacation', label, ending: { effect: 'End it. The text is kept.', undo, undoHint: 'The user turns it on again on their account page.' } }];
+    return [
+      {
+        id: 'vacation',
+        label,
+        ending: {
+          effect: 'End it. The text is kept.',
+          undo,
+          undoHint: 'The user turns it on again on their account page.',
+        },
+      },
+    ];
   }),
   async end(context, account) {
     const { vacation } = await filterOf(context, account);

@@ -28,7 +28,11 @@ export const webhookHolding: Holding = {
           label: `to ${new URL(destination.url).host}${isEnabled || isPaused ? '' : ' (disabled)'}`,
           createdMs,
           ...((isEnabled || isPaused) && {
-            ending: { effect: 'Disable it.', undo: commandLine('webhook set', [id], { enable: true }), undoRequests: [['webhook-set', { id, isEnabled: true }]] as const },
+            ending: {
+              effect: 'Disable it.',
+              undo: commandLine('webhook set', [id], { enable: true }),
+              undoRequests: [['webhook-set', { id, isEnabled: true }]] as const,
+            },
           }),
         }),
       ),

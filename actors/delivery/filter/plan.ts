@@ -69,7 +69,11 @@ export async function withPlans(
   const runs = new Map<string, number>();
   for (let from = 0; from < recipients.length; from += runsAtOnceMax) {
     const batch = recipients.slice(from, from + runsAtOnceMax);
-    planned.push(...(await Promise.all(batch.map((recipient) => withPlan(run, { ...shared, recipient, alongside: recipients }, runs)))));
+    planned.push(
+      ...(await Promise.all(
+        batch.map((recipient) => withPlan(run, { ...shared, recipient, alongside: recipients }, runs)),
+      )),
+    );
   }
   return planned;
 }
@@ -121,20 +125,36 @@ async function plansOfFilter(
   arrival: Arrival,
   { script, vacation, away }: MailboxFilter,
 ): Promise<FilterPlans> {
-  const awayNotice = away?.reply == null ? null : { subject: null, text: away.reply, fromMs: null, untilMs: away.untilMs, days: 7 };
+  const awayNotice =
+    away?.reply == null ? null : { subject: null, text: away.reply, fromMs: null, untilMs: away.untilMs, days: 7 };
   const chosen = awayNotice ?? vacation;
   const notice = chosen === null ? null : actionOfNotice(chosen, arrival.mail.message.receivedAtMs);
-  const complete = async (plan: FilterPlan, own: VacationAction | undefined, isWanted: boolean): Promise<FilterPlan> => {
-    const copied = isWanted && away?.deputy?.getsCopies === true ? await withCopyFor(run, arrival, plan, away.deputy) : plan;
+  const complete = async (
+    plan: FilterPlan,
+    own: VacationAction | undefined,
+    isWanted: boolean,
+  ): Promise<FilterPlan> => {
+    const copied =
+      isWanted && away?.deputy?.getsCopies === true ? await withCopyFor(run, arrival, plan, away.deputy) : plan;
     const sendsNotice = isWanted && (own === undefined || awayNotice !== null);
-    return await withSends(run, arrival, { ...copied, script: script?.name ?? null }, sendsNotice ? notice : (own ?? null));
+    return await withSends(
+      run,
+      arrival,
+      { ...copied, script: script?.name ?? null },
+      sendsNotice ? notice : (own ?? null),
+    );
   };
   if (script === null) return { filter: await complete(keeping, undefined, true) };
   const { compiled } = script;
   if (compiled.script === null) {
     return { filter: await complete({ ...keeping, problems: [lineOf(compiled.problem)] }, undefined, true) };
   }
-  const { result, folders, ifDuplicate } = await runScript(run, compiled.script, arrival, notice !== null || away !== undefined);
+  const { result, folders, ifDuplicate } = await runScript(
+    run,
+    compiled.script,
+    arrival,
+    notice !== null || away !== undefined,
+  );
   const planOfResult = async (each: SieveResult): Promise<FilterPlan> => {
     const plan = await planOfActions(run, arrival, each, folders);
     // The account's notice does not answer what the script discards, rejects or files as junk.
@@ -214,7 +234,11 @@ async function withCopyFor(run: FilterRun, arrival: Arrival, plan: FilterPlan, d
   const through = [...arrival.through, arrival.recipient.mailboxId];
   const others = [...(arrival.alongside ?? []), ...plan.redirects.flatMap(({ local }) => local)];
   const served = [...through, ...others.map(({ mailboxId }) => mailboxId)];
-  const { exists, enabled, address, mailboxId } = await run.core.query(accounts.ref(deputy.accountId), { kind: 'facts' }, run.options);
+  const { exists, enabled, address, mailboxId } = await run.core.query(
+    accounts.ref(deputy.accountId),
+    { kind: 'facts' },
+    run.options,
+  );
   if (!exists || !enabled || served.includes(mailboxId)) return plan;
 
   try {

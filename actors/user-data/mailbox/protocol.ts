@@ -25,7 +25,14 @@ import type { SyncAnswers, SyncCommand, SyncQuery } from './sync-protocol.ts';
 
 export * from './email-folder-protocol.ts';
 export * from './email-protocol.ts';
-export { type Away, type Deputy, type FilterChange, type ScriptEntry, scriptLimits, type VacationNotice } from './filter-protocol.ts';
+export {
+  type Away,
+  type Deputy,
+  type FilterChange,
+  type ScriptEntry,
+  scriptLimits,
+  type VacationNotice,
+} from './filter-protocol.ts';
 export {
   type BlockId,
   type BlockPage,

@@ -5,9 +5,25 @@ import { filterKey, type FilterRow, scriptKey, scriptPrefix, type ScriptRow, sou
 import { withHolds } from './holds.ts';
 import { preservationKey, type PreservationRow, stateOf } from './preserved.ts';
 import { type Away, type Rights, rightsOn } from './protocol.ts';
-import { absenceKey, awayKey, folderKey, type FolderRow, type GrantRow, type HeadRow, headKey, type Key } from './rows.ts';
+import {
+  absenceKey,
+  awayKey,
+  folderKey,
+  type FolderRow,
+  type GrantRow,
+  type HeadRow,
+  headKey,
+  type Key,
+} from './rows.ts';
 
-export const protectionRows: readonly Key[] = [preservationKey, filterKey, scriptPrefix, ['acl'], ['aclAbsence'], awayKey];
+export const protectionRows: readonly Key[] = [
+  preservationKey,
+  filterKey,
+  scriptPrefix,
+  ['acl'],
+  ['aclAbsence'],
+  awayKey,
+];
 
 /** @param nameOf returns the address of an account */
 export async function carryProtection(

@@ -122,7 +122,12 @@ export type RightsCommand =
       readonly withPassedOn?: true;
       readonly endsAbsence?: true;
     }
-  | { readonly kind: 'linkShare'; readonly mailboxId: string; readonly hasPassedOn?: true; readonly deputyUntilMs?: number }
+  | {
+      readonly kind: 'linkShare';
+      readonly mailboxId: string;
+      readonly hasPassedOn?: true;
+      readonly deputyUntilMs?: number;
+    }
   /** Does nothing if the link was renewed after `linkedMs`. */
   | { readonly kind: 'unlinkShare'; readonly mailboxId: string; readonly linkedMs: number }
   | {

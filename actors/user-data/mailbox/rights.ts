@@ -265,9 +265,7 @@ function grantOf(view: View, accountId: string): (GrantRow & { readonly ownerId:
   const head = view.get<HeadRow>(headKey);
   if (head === undefined || head.isPurging || !isKeyText(accountId)) return null;
   const grant = grantInEffect(view, accountId);
-  return grant === undefined
-    ? null
-    : { ...grant, ownerId: head.accountId };
+  return grant === undefined ? null : { ...grant, ownerId: head.accountId };
 }
 
 export function sharedFolders(view: View, { accountId }: Query<'sharedFolders'>): MailboxAnswers['sharedFolders'] {

@@ -19,7 +19,10 @@ function keyOf(mailboxId: string): Key {
   return shareKey(mailboxId);
 }
 
-export function linkShare(turn: Turn, { mailboxId, hasPassedOn, deputyUntilMs }: Command<'linkShare'>): Record<string, never> {
+export function linkShare(
+  turn: Turn,
+  { mailboxId, hasPassedOn, deputyUntilMs }: Command<'linkShare'>,
+): Record<string, never> {
   const box = openMailbox(turn);
   const stored = turn.get<ShareRow>(keyOf(mailboxId));
   if (stored === undefined && links(turn).length >= sharesMax) throw tooManyShares(sharesMax);

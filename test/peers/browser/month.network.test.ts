@@ -11,6 +11,7 @@ import { isLongRun } from '../../support/long-run.ts';
 import { enterOwnNetwork } from '../own-network.ts';
 import { mailFlowTasks } from './month/mail-flow.ts';
 import { heldMailTasks } from './month/held-mail.ts';
+import { colleagueTasks } from './month/colleagues.ts';
 import { check, type Office, startOffice, type Task } from './month/office.ts';
 import { overviewTasks } from './month/overview.ts';
 import { peopleTasks } from './month/people.ts';
@@ -30,6 +31,7 @@ const tasks: readonly Task[] = [
   ...serverTasks,
   ...overviewTasks,
   ...recoveryTasks,
+  ...colleagueTasks,
 ];
 
 const month = [

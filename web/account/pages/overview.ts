@@ -22,7 +22,10 @@ export function OverviewPage(): VNode<any> {
   return h(
     Page,
     { title: displayName || 'Your account', description: address && `${address}${also}` },
-    loaded(load, (overview) => [awayNotice(overview, load.reload), h('div', { class: 'columns' }, settingsCard(overview), storageCard(overview))]),
+    loaded(load, (overview) => [
+      awayNotice(overview, load.reload),
+      h('div', { class: 'columns' }, settingsCard(overview), storageCard(overview)),
+    ]),
   );
 }
 

@@ -1,10 +1,13 @@
 /** The admin endpoints that these pages call, with the argument and answer types that the server declares. */
 import type * as account from '../../../actors/admin/account/account-admin.ts';
+import type { accountRename } from '../../../actors/admin/account/account-rename.ts';
 import type * as accountSearch from '../../../actors/admin/account/account-search.ts';
+import type { accountSendAs } from '../../../actors/admin/account/account-send-as.ts';
 import type { accountSet } from '../../../actors/admin/account/account-set.ts';
 import type * as undelete from '../../../actors/admin/account/undelete/undelete-admin.ts';
 import type * as address from '../../../actors/admin/address/address-admin.ts';
 import type { alertsTest } from '../../../actors/admin/alerts/alerts-admin.ts';
+import type { accountAway } from '../../../actors/admin/away/away-admin.ts';
 import type { auditSearch } from '../../../actors/admin/audit/audit-admin.ts';
 import type { backupStatus } from '../../../actors/admin/backup/backup-status.ts';
 import type * as backupTask from '../../../actors/admin/backup/task-admin.ts';
@@ -63,6 +66,7 @@ import { useWhoami } from '../whoami.ts';
 
 interface Endpoints {
   'account-add': typeof account.accountAdd;
+  'account-away': typeof accountAway;
   'account-enable': typeof account.accountEnable;
   'account-end': typeof lifeCycle.accountEnd;
   'account-invite': typeof accountInvite;
@@ -74,6 +78,8 @@ interface Endpoints {
   'account-undelete': typeof undelete.accountUndelete;
   'account-search': typeof accountSearch.accountSearch;
   'account-secure': typeof lifeCycle.accountSecure;
+  'account-rename': typeof accountRename;
+  'account-send-as': typeof accountSendAs;
   'account-set': typeof accountSet;
   'account-show': typeof accountSearch.accountShow;
   'address-add': typeof address.addressAdd;

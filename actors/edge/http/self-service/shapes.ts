@@ -93,7 +93,12 @@ export interface Overview {
   readonly vacationState: Vacation['state'];
   /** Set while an operator has marked the user as away. */
   readonly away?: {
- readonly untilMs: number; readonly reply: string | null; readonly deputy: string | null; readonly getsCopies: boolean; readonly mayRead: boolean };
+    readonly untilMs: number;
+    readonly reply: string | null;
+    readonly deputy: string | null;
+    readonly getsCopies: boolean;
+    readonly mayRead: boolean;
+  };
   readonly activeFilters: number;
   /** The active script, unless it is that of the filter builder. */
   readonly activeScript: string | null;

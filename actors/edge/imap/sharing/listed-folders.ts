@@ -88,7 +88,10 @@ export async function foldersBehind(
   }));
 }
 
-async function unlink(dialogue: Dialogue, { mailboxId, linkedMs, hasPassedOn, deputyUntilMs = 0 }: ShareLink): Promise<void> {
+async function unlink(
+  dialogue: Dialogue,
+  { mailboxId, linkedMs, hasPassedOn, deputyUntilMs = 0 }: ShareLink,
+): Promise<void> {
   if (hasPassedOn === true || deputyUntilMs > dialogue.edge.clock.nowMs()) return;
   const ref = mailboxes.ref(ownMailboxId(dialogue));
   try {

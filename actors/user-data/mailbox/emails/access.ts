@@ -33,8 +33,7 @@ export function findAccess(view: View, viewer: Viewer): Access | null {
   const head = view.get<HeadRow>(headKey);
   if (head === undefined || head.isPurging) return null;
   if (viewer === null) return new Access(view, head, null);
-  const grant =
-    isKeyText(viewer) ? grantInEffect(view, viewer) : undefined;
+  const grant = isKeyText(viewer) ? grantInEffect(view, viewer) : undefined;
   return grant === undefined ? null : new Access(view, head, grant);
 }
 

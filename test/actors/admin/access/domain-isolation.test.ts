@@ -59,6 +59,8 @@ function namedRequests(domain: string, address: string): Request[] {
     ...['token-revoke', 'account-session-revoke', 'app-password-revoke'].map(
       (name): Request => [name, { address, id: 'none' }],
     ),
+    ['account-away', { address }],
+    ['account-away', { address, away: null }],
     ['account-unlock', { address }],
     ['account-passwd', { address, password: null }],
     ['account-show', { address, withHoldings: true }],

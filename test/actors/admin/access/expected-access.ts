@@ -34,6 +34,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin domain-admin',
     'address-set group-create group-set group-remove group-change-members group-import group-import-csv',
   ],
+  ['admin support observer domain-admin', 'account-away'],
   ['admin observer domain-admin', 'audit'],
   [
     'admin domain-admin',

@@ -117,6 +117,7 @@ const harmless: Reasons = {
       token-revoke, sign-in-link, own-password-set, role-add, role-set, role-remove, authority-change,
       operator-session-revoke, operator-second-factor-reset, operator-add, operator-set, operator-remove,
       operator-token-create, operator-token-revoke`,
+    'Adds a reply, copies and access; the mailbox keeps its mail': 'account-away',
     'Mail stays queued, and does not expire during the pause': 'queue-pause',
     'Takes only what is inactive; signed mail is verified with the DNS record': 'dkim-remove, sieve-remove',
     'Concerns alerts, events, flags, indexes or automatic replies': `

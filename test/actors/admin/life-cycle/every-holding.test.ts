@@ -115,7 +115,7 @@ void test('an undelete brings back each holding or names it', async (t) => {
   const named = ended.filter(({ title }) => notRestored.some((line: string) => line.startsWith(title)));
   assert.deepEqual(
     named.map(({ kind }) => kind).sort(),
-    'appPasswords delegates domainRoles identityReferences pushSubscriptions rules sesKeys settings spamLessons tokens webhooks'.split(
+    'appPasswords away delegates deputyFor domainRoles identityReferences pushSubscriptions rules sesKeys settings spamLessons tokens webhooks'.split(
       ' ',
     ),
   );
@@ -154,4 +154,25 @@ void test('the printed commands undo an offboarding in a shell, whatever names t
   );
   assert.deepEqual((await call(context, 'account-show', { address: ann })).forward, forward);
   assert.equal((await call(context, 'sieve-get', { address: ann, name: null })).name, name);
+});
+
+void test('the requests behind the Undo buttons undo an offboarding, and no other change names a command', async (t) => {
+  const world = await adminWorld();
+  t.after(() => world.stop());
+  const { context } = world;
+  const account = await giveEverything(context);
+  const { changes } = await call(context, 'account-offboard', { address: ann });
+
+  const undone: string[] = [];
+  for (const { kind, undo, undoHint = undo, undoRequests } of changes) {
+    if (undoRequests === undefined) assert.doesNotMatch(undoHint, /ringpost /);
+    else undone.push(kind);
+    for (const [name, args] of undoRequests ?? []) await call(context, name, args);
+  }
+
+  const live = await liveKinds(context, account);
+  assert.deepEqual(
+    undone.filter((kind) => !live.includes(kind)),
+    ['login', 'passedOnRights'],
+  );
 });

@@ -53,7 +53,7 @@ const otherOptions =
   address set --remove, group create --owner, group create --shared-mailbox, group create --archive, group set --owner,
   group set --shared-mailbox, group set --archive, group set --remove-owner, group remove-member <addresses...>, shared revoke <user>,
   held undelete --address, held undelete --to, held purge --address, quarantine undelete --address, quarantine undelete --to,
-  quarantine purge --address, send --from, send --to`);
+  quarantine purge --address, send --from, send --to, account away --deputy`);
 
 /** The rows that may keep an address after its account has lost it. */
 const rowsWithOldAddress = {

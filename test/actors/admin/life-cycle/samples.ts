@@ -191,6 +191,14 @@ export const samples: Readonly<Record<string, Sample>> = {
       vacation: { subject: null, text: 'telltale', fromMs: null, untilMs: null, days: 1 },
     }),
   },
+  away: {
+    endsAt: 'secure',
+    give: by('account-away', { address, away: { untilMs: Date.now() + 30 * dayMs, reply: 'telltale' } }),
+  },
+  deputyFor: {
+    endsAt: 'offboard',
+    give: by('account-away', { address: bob, away: { untilMs: Date.now() + 30 * dayMs, deputy: ann, mayRead: true } }),
+  },
   shares: {
     endsAt: 'secure',
     async give(context, { mailboxId }) {

@@ -6,7 +6,7 @@ import { deliveryDomains, type Job, type Work } from '../../../../actors/deliver
 import { mailboxes, type Message } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { submit } from '../../../../actors/delivery/routing/submit.ts';
 import { loopTurns } from '../../../support/smtp-until.ts';
-import { type AdminWorld, adminWorld } from '../../admin/admin-world.ts';
+import { type AdminWorld, adminWorld, type AdminWorldOptions } from '../../admin/admin-world.ts';
 
 export const options = { principal: { kind: 'node', id: 'test' } } as const;
 
@@ -31,8 +31,8 @@ export class FilterWorld {
     this.admin = admin;
   }
 
-  static async open(): Promise<FilterWorld> {
-    const admin = await adminWorld();
+  static async open(given: AdminWorldOptions = {}): Promise<FilterWorld> {
+    const admin = await adminWorld({}, given);
     await admin.json(['domain', 'add', 'example.org']);
     return new FilterWorld(admin);
   }

@@ -34,15 +34,15 @@ export async function useLifeCycle(world: World): Promise<void> {
   await until('the account is locked', isLocked, 60_000);
 
   await page.goto(`${originOf(node)}/console/accounts/${encodeURIComponent(address)}`);
-  await shows(rowsOf(page, 'Ways in'), markup);
-  await shows(rowsOf(page, 'Ways out'), 'eve@near.example');
+  await shows(rowsOf(page, 'Passwords and sign-ins'), markup);
+  await shows(rowsOf(page, 'Filters, forwarding and sharing'), 'eve@near.example');
   await checkPage(tab, 'account-holdings');
   await button(page, /^Unlock /).click();
   await submit(page, 'Unlock');
   await counts(rowsOf(page, 'Lock-outs'), 0);
-  await button(page, 'End App passwords: Phone').click();
-  await submit(page, 'End');
-  await counts(rowsOf(page, 'Ways in'), 2);
+  await button(page, 'Revoke App passwords: Phone').click();
+  await submit(page, 'Revoke');
+  await counts(rowsOf(page, 'Passwords and sign-ins'), 2);
 
   await button(page, 'Secure account').click();
   await shows(rowsOf(page, 'Planned changes'), 'eve@far.example');
@@ -51,11 +51,11 @@ export async function useLifeCycle(world: World): Promise<void> {
   await page.getByRole('checkbox').check();
   await checkPage(tab, 'secure-preview');
   await submit(page, 'Secure account');
-  await shows(rowsOf(page, 'Changes made'), /ringpost account set .*eve@far\.example/);
+  await shows(rowsOf(page, 'Changes made'), /eve@far\.example[^]*Undo/);
   await checkPage(tab, 'secure-result');
   equal(await logIn(await takeSecret(page)), 'mustChangePassword');
-  await counts(rowsOf(page, 'Ways in'), 1);
-  await counts(rowsOf(page, 'Ways out'), 1);
+  await counts(rowsOf(page, 'Passwords and sign-ins'), 1);
+  await counts(rowsOf(page, 'Filters, forwarding and sharing'), 1);
 
   await button(page, 'Offboard').click();
   await submit(page, 'Preview', { 'Hand the mail to': address, 'Automatic reply': 'Leo has left.' });
@@ -67,7 +67,7 @@ export async function useLifeCycle(world: World): Promise<void> {
   await shows(page.getByRole('dialog'), `${address} is offboarded`);
   await submit(page, 'Done');
   await shows(page, 'No aliases.');
-  await shows(rowsOf(page, 'Ways out'), 'Vacation reply');
+  await shows(rowsOf(page, 'Filters, forwarding and sharing'), 'Vacation reply');
   partialDeepStrictEqual(await node.admin('account-show', { address }), {
     state: 'disabled',
     forward: { targets: [colleague] },

@@ -10,10 +10,12 @@ import { useLoad } from '../../../common/use-load.ts';
 import { useWhoami } from '../../whoami.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { isManaged, managedNotice, sourceBadge } from '../managed.ts';
-import { muted, pathOf } from '../parts.ts';
+import { addressInput, askForm, muted, pathOf, toastNotes } from '../parts.ts';
 import { stateBadge, storageText } from './account-cells.ts';
 import { changeName, changeQuota, inviteAccount, removeAccount, resetPassword } from './account-dialogs.ts';
 import { AccountGroups } from './account-groups.ts';
+import { AwayCard } from './away.ts';
+import { ForwardCard } from './forward.ts';
 import { Holdings } from './holdings.ts';
 import { offboardAccount, secureAccount } from './life-cycle-dialogs.ts';
 import { LostMail } from './lost-mail.ts';
@@ -45,6 +47,12 @@ export function AccountPage({ address }: { readonly address: string }): VNode<an
           'This person is no longer in the directory. The mail stays until you remove the account.',
       ),
       h('div', { class: 'columns' }, h(Details, { account, reload }), h(Storage, { account, reload })),
+      h(
+        'div',
+        { class: 'columns' },
+        may('account-away') && h(AwayCard, { account }),
+        h(ForwardCard, { account, reload }),
+      ),
       may('group-list') && h(AccountGroups, { account, reload }),
       h(Holdings, { account, reload }),
       may('mailbox-undelete') && may('mailbox-undelete-preview') && h(LostMail, { address: account.address, reload }),
@@ -54,8 +62,7 @@ export function AccountPage({ address }: { readonly address: string }): VNode<an
 }
 
 function Actions({ account, reload }: Props): ComponentChildren {
-  const may = useMay();
-  const { holds } = useWhoami();
+  const { may, holds } = useWhoami();
   const { address, state, managed } = account;
   const hasOwnPassword = !isManaged(account, 'password');
   // An operator can lift only their own block.
@@ -78,10 +85,10 @@ function Actions({ account, reload }: Props): ComponentChildren {
     may('account-passwd') &&
       hasOwnPassword &&
       h(Button, { onClick: () => resetPassword(address).then(reload) }, 'Reset password'),
-    may('account-secure') && h(Button, { onClick: () => secureAccount(address).then(reload) }, 'Secure account'),
+    may('account-secure') && h(Button, { onClick: () => secureAccount(address, may).then(reload) }, 'Secure account'),
     may('account-offboard') &&
       holds('address.write') &&
-      h(Button, { onClick: () => offboardAccount(address, holds('mail.read')).then(reload) }, 'Offboard'),
+      h(Button, { onClick: () => offboardAccount(address, holds('mail.read'), may).then(reload) }, 'Offboard'),
     may('account-enable') &&
       maySwitch &&
       h(Button, { onClick: () => setEnabled(state === 'disabled') }, state === 'disabled' ? 'Enable' : 'Disable'),
@@ -91,13 +98,32 @@ function Actions({ account, reload }: Props): ComponentChildren {
   ];
 }
 
+async function changeAddress(address: string): Promise<void> {
+  const renamed = await askForm({
+    title: `Change the address of ${address}`,
+    text: 'The account keeps its mail, password and groups. The old address becomes an alias, so its mail still arrives and mail clients keep working.',
+    submitLabel: 'Change address',
+    fields: { typed: { label: 'New address', input: addressInput } },
+    submit: ({ typed }) => call('account-rename', { address, newAddress: typed.trim() }),
+  });
+  if (renamed === null) return;
+
+  toast(`The address is now ${renamed.address}.`);
+  toastNotes(renamed);
+  navigate(pathOf('accounts', renamed.address));
+}
+
 function Details({ account, reload }: Props): VNode<any> {
   const may = useMay();
   const { address } = account;
-  const actions =
+  const actions = [
     may('account-set') &&
-    !isManaged(account, 'displayName') &&
-    h(Button, { isSmall: true, onClick: () => changeName(account).then(reload) }, 'Change name');
+      !isManaged(account, 'displayName') &&
+      h(Button, { isSmall: true, onClick: () => changeName(account).then(reload) }, 'Change name'),
+    may('account-rename') &&
+      !isManaged(account, 'address') &&
+      h(Button, { isSmall: true, onClick: () => changeAddress(address) }, 'Change address'),
+  ];
   const search = (side: 'from' | 'to', text: string) =>
     h(Link, { href: `${pathOf('trace')}?${side}=${encodeURIComponent(address)}` }, text);
   return h(

@@ -8,11 +8,12 @@ import { Card } from '../../../common/layout.ts';
 import { loaded, Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
-import { type Answer, call, useMay } from '../endpoints.ts';
+import { useWhoami } from '../../whoami.ts';
+import { type Answer, call } from '../endpoints.ts';
 import { isManaged } from '../managed.ts';
 import { muted, rowButton, twoLines } from '../parts.ts';
 import { addAlias } from './account-dialogs.ts';
-import { endItem } from './life-cycle-dialogs.ts';
+import { endItem, titleOf } from './life-cycle-dialogs.ts';
 
 interface Group {
   readonly title: string;
@@ -33,19 +34,35 @@ interface Props {
 
 const groups: Readonly<Record<ListedHolding['group'], Group>> = {
   lockOuts: { title: 'Lock-outs', verb: 'Unlock' },
-  in: { title: 'Ways in', verb: 'End', empty: 'No passwords, tokens or sessions.' },
-  out: { title: 'Ways out', verb: 'End', empty: 'No forwards, filters, shares or waiting mail.' },
+  in: { title: 'Passwords and sign-ins', verb: 'Revoke', empty: 'No passwords, tokens or sessions.' },
+  out: {
+    title: 'Filters, forwarding and sharing',
+    verb: 'Turn off',
+    empty: 'No forwards, filters, shares or waiting mail.',
+  },
   addresses: { title: 'Addresses', verb: 'Remove', empty: 'No aliases.' },
-  data: { title: 'Stored data', verb: 'End' },
+  data: { title: 'Stored data', verb: 'Remove' },
+};
+
+/** By kind, where the verb of the group does not fit. */
+const verbs: Readonly<Record<string, string>> = {
+  sessions: 'Sign out',
+  secondFactors: 'Reset',
+  queuedMail: 'Hold',
+  scheduledMail: 'Hold',
 };
 
 /** Loads apart from the rest of the page, because it searches the queue and the directory. */
 export function Holdings({ account, reload }: Props): VNode<any> {
   const { address } = account;
   const load = useLoad(() => call('account-show', { address, withHoldings: true }), [account]);
-  const may = useMay();
-  // The cards Storage and Groups show these.
-  const elsewhere = ['mailbox', ...(may('group-list') ? ['groups', 'ownedGroups'] : [])];
+  const { may, holds } = useWhoami();
+  // The cards Storage, Absence and Groups show these.
+  const elsewhere = [
+    'mailbox',
+    ...(holds('account.write') ? ['away'] : []),
+    ...(may('group-list') ? ['groups', 'ownedGroups'] : []),
+  ];
   const add =
     may('address-add') &&
     !isManaged(account, 'aliases') &&
@@ -54,7 +71,8 @@ export function Holdings({ account, reload }: Props): VNode<any> {
     Object.entries(groups).map(([name, group]) => {
       const own = holdings.filter((holding) => holding.group === name && !elsewhere.includes(holding.kind));
       if (own.length === 0 && group.empty === undefined) return null;
-      const end = ({ holding, item }: Row): Promise<void> => endItem(address, holding, item, group.verb).then(reload);
+      const end = ({ holding, item }: Row): Promise<void> =>
+        endItem(address, holding, item, { verb: verbs[holding.kind] ?? group.verb, may, reload });
       return h(
         Card,
         { key: name, title: group.title, actions: name === 'addresses' && add },
@@ -73,7 +91,7 @@ function itemTable(
   end: (row: Row) => Promise<void>,
 ): VNode<any> {
   const columns: readonly Column<Row>[] = [
-    { title: 'Kind', cell: ({ holding }) => holding.title },
+    { title: 'Kind', cell: ({ holding }) => titleOf(holding) },
     { title: 'Item', cell: ({ item }) => twoLines(h('bdi', null, item.label), timesOf(item)) },
     {
       title: 'Actions',
@@ -81,7 +99,7 @@ function itemTable(
       cell: ({ holding, item }) =>
         holding.mayEnd &&
         item.ending &&
-        rowButton(verb, `${holding.title}: ${item.label}`, () => end({ holding, item })),
+        rowButton(verbs[holding.kind] ?? verb, `${titleOf(holding)}: ${item.label}`, () => end({ holding, item })),
     },
   ];
   const rows = holdings.flatMap((holding) => holding.items.map((item) => ({ holding, item })));

@@ -1,16 +1,18 @@
 /** The dialogs that end one item of an account, secure the account or offboard it. Each shows its effect first. */
 import { type ComponentChildren, h, type VNode } from 'preact';
 import type { Item } from '../../../../actors/admin/life-cycle/holding.ts';
-import type { LifeCycleAnswer } from '../../../../actors/admin/life-cycle/shapes.ts';
+import type { Change, LifeCycleAnswer } from '../../../../actors/admin/life-cycle/shapes.ts';
 import type { ListedHolding } from '../../../../actors/admin/life-cycle/walk.ts';
 import { Button, Copyable } from '../../../common/button.ts';
 import { Dialog, showDialog } from '../../../common/dialog.ts';
-import { Facts } from '../../../common/layout.ts';
+import { Badge, Facts } from '../../../common/layout.ts';
 import { Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
+import { toast } from '../../../common/toast.ts';
 import { call } from '../endpoints.ts';
-import { askForm, muted, orNull, twoLines } from '../parts.ts';
+import { askForm, muted, orNull, rowButton, twoLines } from '../parts.ts';
 import { mustChangeField } from './account-dialogs.ts';
+import { type May, mayUndo, sendUndo, undoText, useUndo } from './undo.ts';
 
 interface Row {
   readonly kind: string;
@@ -19,18 +21,25 @@ interface Row {
   readonly label: string;
 }
 
+const titles: Readonly<Record<string, string>> = {
+  sieve: 'Mail filter',
+  sieveReferences: 'Filters that send mail to it',
+};
+
+export const titleOf = ({ kind, title }: Pick<Row, 'kind' | 'title'>): string => titles[kind] ?? title;
+
 export async function endItem(
   address: string,
   { kind, title }: ListedHolding,
   { id, label, ending }: Item,
-  verb: string,
+  { verb, may, reload }: { readonly verb: string; readonly may: May; readonly reload: () => void },
 ): Promise<void> {
   const facts = [
-    [title, h('bdi', null, label)],
+    [titleOf({ kind, title }), h('bdi', null, label)],
     ['Effect', ending?.effect],
-    ['To undo', ending && undoView(ending.undo)],
+    ['To undo', ending && (mayUndo(ending, may) ? 'Choose Undo right afterwards.' : undoText(ending))],
   ] as const;
-  await askForm({
+  const answer = await askForm({
     title: `Change ${address}?`,
     details: h(Facts, { facts }),
     submitLabel: verb,
@@ -38,9 +47,14 @@ export async function endItem(
     fields: {},
     submit: () => call('account-end', { address, kind, id }),
   });
+  reload();
+
+  const change = answer?.changes[0];
+  if (change !== undefined && mayUndo(change, may))
+    toast(`Changed ${address}.`, { action: { label: 'Undo', run: () => sendUndo(change).then(reload) } });
 }
 
-export async function secureAccount(address: string): Promise<void> {
+export async function secureAccount(address: string, may: May): Promise<void> {
   // The result has the only copy of the password, so it is also shown if the dialog is closed during the request.
   const requests: Promise<LifeCycleAnswer | null>[] = [];
   await askForm({
@@ -58,10 +72,10 @@ export async function secureAccount(address: string): Promise<void> {
     },
   });
   const answer = (await requests.at(-1)) ?? null;
-  if (answer !== null) await showResult('secured', answer);
+  if (answer !== null) await showResult('secured', answer, may);
 }
 
-export async function offboardAccount(address: string, mayHandOver: boolean): Promise<void> {
+export async function offboardAccount(address: string, mayHandOver: boolean, may: May): Promise<void> {
   const preview = await askForm({
     title: `Offboard ${address}`,
     text: 'This secures and disables the account, and takes it off lists. Its mail is kept.',
@@ -91,31 +105,63 @@ export async function offboardAccount(address: string, mayHandOver: boolean): Pr
     fields: {},
     submit: () => call('account-offboard', preview.args),
   });
-  if (answer !== null) await showResult('offboarded', answer);
+  if (answer !== null) await showResult('offboarded', answer, may);
 }
 
-function showResult(state: string, answer: LifeCycleAnswer): Promise<void> {
-  const { address, password, failures } = answer;
-  return showDialog((close) => {
-    const onClose = (): void => close();
-    return h(
-      Dialog,
-      { title: `${address} is ${failures.length === 0 ? '' : 'only partly '}${state}`, isWide: true, onClose },
-      password !== null && [
-        h('p', null, 'Copy the new password now. It is not shown again.'),
-        h(Copyable, { text: password, label: 'password' }),
-      ],
-      report(answer),
-      h('div', { class: 'row' }, h(Button, { kind: 'primary', onClick: onClose }, 'Done')),
+function showResult(state: ResultProps['state'], answer: LifeCycleAnswer, may: May): Promise<void> {
+  return showDialog((close) => h(Result, { state, answer, may, onClose: () => close() }));
+}
+
+interface ResultProps {
+  readonly state: 'secured' | 'offboarded';
+  readonly answer: LifeCycleAnswer;
+  readonly may: May;
+  readonly onClose: () => void;
+}
+
+function Result({ state, answer, may, onClose }: ResultProps): VNode<any> {
+  const { address, password, failures, changes } = answer;
+  const { open, undone, problems, undo } = useUndo(changes, may);
+  const undoCell = (change: Change): ComponentChildren => {
+    if (undone.includes(change)) return h(Badge, { tone: 'good' }, 'Undone');
+    if (!open.includes(change)) return undoText(change);
+    return twoLines(
+      rowButton('Undo', `${titleOf(change)}: ${change.label}`, () => undo([change])),
+      problems.get(change),
     );
-  });
+  };
+  const isUndone = state === 'offboarded' && undone.length > 0 && open.length === 0;
+  const title = isUndone
+    ? `${address} is no longer offboarded`
+    : `${address} is ${failures.length === 0 ? '' : 'only partly '}${state}`;
+
+  return h(
+    Dialog,
+    { title, isWide: true, onClose },
+    password !== null && [
+      h('p', null, 'Copy the new password now. It is not shown again.'),
+      h(Copyable, { text: password, label: 'password' }),
+    ],
+    open.length > 0 && h('p', null, 'The Undo buttons are offered only here. The audit log keeps the list of changes.'),
+    isUndone && h('p', { role: 'status' }, 'The column "To undo" says what is left to do.'),
+    report(answer, [{ title: 'To undo', cell: undoCell }]),
+    h(
+      'div',
+      { class: 'row' },
+      h(Button, { kind: 'primary', onClick: onClose }, 'Done'),
+      // After a break-in, it would also bring back what the intruder has set up.
+      state === 'offboarded' && open.length > 0 && h(Button, { onClick: () => undo(open) }, 'Undo all'),
+    ),
+  );
 }
 
 /** Shows the plan of a dry run, or the result with the undo of each change. */
-function report({ dryRun, changes, kept, failures }: LifeCycleAnswer): ComponentChildren {
+function report(
+  { dryRun, changes, kept, failures }: LifeCycleAnswer,
+  more: readonly Column<Change>[] = [],
+): ComponentChildren {
   const keptItems = kept.flatMap(({ kind, title, items }) => items.map((item) => ({ ...item, kind, title })));
-  const effect: Column<(typeof changes)[number]> = { title: 'Effect', cell: (change) => change.effect };
-  const undo: typeof effect = { title: 'To undo', cell: (change) => undoView(change.undo) };
+  const effect: Column<Change> = { title: 'Effect', cell: (change) => change.effect };
   return [
     failures.length > 0 &&
       h(
@@ -124,13 +170,13 @@ function report({ dryRun, changes, kept, failures }: LifeCycleAnswer): Component
         h('strong', null, dryRun ? 'These parts could not be read.' : 'These parts failed. Run it again to finish.'),
         failures.map(({ title, problem }) => h('p', null, `${title}: ${problem}`)),
       ),
-    dryRun ? section('Planned changes', changes, [effect]) : section('Changes made', changes, [effect, undo]),
+    section(dryRun ? 'Planned changes' : 'Changes made', changes, [effect, ...more]),
     keptItems.length > 0 && section('Not changed', keptItems, [{ title: 'Reason', cell: (item) => item.keptBecause }]),
   ];
 }
 
 function section<Each extends Row>(label: string, rows: readonly Each[], more: readonly Column<Each>[]): VNode<any> {
-  const item: Column<Each> = { title: 'Item', cell: (row) => twoLines(row.title, h('bdi', null, row.label)) };
+  const item: Column<Each> = { title: 'Item', cell: (row) => twoLines(titleOf(row), h('bdi', null, row.label)) };
   const keyOf = (row: Each): string => `${row.kind} ${row.id} ${row.label}`;
   return h(
     'div',
@@ -138,10 +184,4 @@ function section<Each extends Row>(label: string, rows: readonly Each[], more: r
     h('h3', null, label),
     table({ label, columns: [item, ...more], rows, keyOf, empty: muted('None') }),
   );
-}
-
-/** An undo is a sentence, a command, or a sentence that ends in a command. */
-function undoView(undo: string): ComponentChildren {
-  const start = undo.indexOf('ringpost ');
-  return start < 0 ? undo : [undo.slice(0, start), h('code', null, undo.slice(start))];
 }

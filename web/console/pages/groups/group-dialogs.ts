@@ -73,7 +73,7 @@ export async function addGroup(alias?: {
     title: alias === undefined ? 'Add group' : `Turn ${alias.address} into a group`,
     text:
       alias &&
-      `Its ${formatCount(alias.targets.length, 'recipient')} will be the members. Mail keeps arriving meanwhile.`,
+      `Its ${formatCount(alias.targets.length, 'recipient')} will be the members. Mail keeps arriving meanwhile. They can then no longer send as ${alias.address}, until you allow it under "Send as this group" on the group's page.`,
     submitLabel: 'Create group',
     fields: {
       address: {
@@ -172,6 +172,20 @@ export const addOwners = (address: string) =>
     submitLabel: 'Add owners',
     fields: { owners: { label: 'Accounts', hint: 'One or more addresses, separated by commas.', input: addressInput } },
     submit: ({ owners }) => call('group-set', { address, addOwners: wordsOf(owners) }).then(toastNotes),
+  });
+
+export const addSenders = (group: string) =>
+  askForm({
+    title: `Send as ${group}`,
+    text: 'These people can choose the group as the sender of their mail. That lasts until you remove it, even if they leave the group.',
+    submitLabel: 'Allow sending',
+    fields: { typed: { label: 'Accounts', hint: 'One or more addresses, separated by commas.', input: addressInput } },
+    async submit({ typed }) {
+      // Each is looked up first, so that a mistyped address changes nothing.
+      for (const grant of [[], [group]]) {
+        for (const address of wordsOf(typed)) await call('account-send-as', { address, grant, revoke: [] });
+      }
+    },
   });
 
 export const removeGroup = ({ address, memberCount }: Group) =>

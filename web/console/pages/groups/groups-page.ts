@@ -2,7 +2,6 @@
 import { type ComponentChildren, h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
 import { SearchField } from '../../../common/form.ts';
-import { formatNumber } from '../../../common/format.ts';
 import { Badge, Card, Facts, Page } from '../../../common/layout.ts';
 import { Link, navigate, useQuery } from '../../../common/router.ts';
 import type { PageProps } from '../../../common/shell.ts';
@@ -16,6 +15,7 @@ import { itemLink, muted, pathOf, rowButton, toastNotes, twoLines } from '../par
 import {
   addGroup,
   addOwners,
+  addSenders,
   editGroup,
   type Group,
   joiningWords,
@@ -24,7 +24,7 @@ import {
   removeGroup,
   replyWords,
 } from './group-dialogs.ts';
-import { Members } from './members.ts';
+import { Members, membersText } from './members.ts';
 
 interface Props {
   readonly group: Group;
@@ -49,7 +49,7 @@ const columns: readonly Column<Group>[] = [
     title: 'Who may post',
     cell: (group) => twoLines(postingWords[group.posting], isModerated(group) && 'Other mail is held for review'),
   },
-  { title: 'Members', kind: 'number', cell: ({ memberCount }) => formatNumber(memberCount) },
+  { title: 'Members', cell: membersText },
 ];
 
 function GroupList(): VNode<any> {
@@ -116,6 +116,7 @@ function GroupPage({ address }: { readonly address: string }): VNode<any> {
       ),
       h('div', { class: 'columns' }, h(Settings, { group, reload }), h(Owners, { group, reload })),
       h(Members, { group, reload }),
+      may('account-show') && h(Senders, { address: group.address }),
     ]),
   );
 }
@@ -168,7 +169,9 @@ function Owners({ group, reload }: Props): VNode<any> {
     },
   ];
   const effect =
-    group.posting === 'owners' ? ', so no sender may post' : isModerated(group) && ' to notify of held mail';
+    group.posting === 'owners'
+      ? ', so no sender may post'
+      : isModerated(group) && ', so the postmaster of its domain is told about held mail';
   const empty = effect ? h(Notice, { tone: 'warning' }, `This group has no owner${effect}.`) : muted('No owners.');
   return h(
     Card,
@@ -178,5 +181,47 @@ function Owners({ group, reload }: Props): VNode<any> {
       actions: mayChange && h(Button, { isSmall: true, onClick: () => addOwners(address).then(reload) }, 'Add owner'),
     },
     table({ label: 'Owners', columns: ownerColumns, rows: owners, keyOf: (owner) => owner, empty }),
+  );
+}
+
+/** Loads apart from the rest of the page, because it searches all accounts. */
+function Senders({ address }: { readonly address: string }): VNode<any> {
+  const mayChange = useWhoami().holds('account.write');
+  const load = useLoad(() => call('group-show', { address, withSenders: true }), [address]);
+  const revoke = (sender: string): Promise<void> =>
+    call('account-send-as', { address: sender, grant: [], revoke: [address] }).then(load.reload);
+  const senderColumns: readonly Column<NonNullable<Group['senders']>[number]>[] = [
+    {
+      title: 'Account',
+      cell: (sender) =>
+        twoLines(itemLink('accounts', sender.address), sender.isForDomain && 'May send as every address of the domain'),
+    },
+    {
+      title: 'Actions',
+      kind: 'actions',
+      cell: (sender) =>
+        mayChange &&
+        !sender.isForDomain &&
+        rowButton('Remove', `sender ${sender.address}`, () => revoke(sender.address)),
+    },
+  ];
+
+  return h(
+    Card,
+    {
+      title: 'Send as this group',
+      description: 'Members and owners need this permission too.',
+      actions:
+        mayChange && h(Button, { isSmall: true, onClick: () => addSenders(address).then(load.reload) }, 'Add sender'),
+    },
+    loaded(load, ({ senders = [] }) =>
+      table({
+        label: 'Senders',
+        columns: senderColumns,
+        rows: senders,
+        keyOf: (sender) => sender.address,
+        empty: muted(`No account may send as ${address}.`),
+      }),
+    ),
   );
 }

@@ -47,6 +47,13 @@ const columns: readonly Column<Member>[] = [
   { title: 'Added', cell: ({ addedMs }) => h(Time, { at: addedMs }) },
 ];
 
+export function membersText({ memberCount, memberDomains = [] }: Group): string {
+  if (memberDomains.length === 0) return formatCount(memberCount, 'member');
+
+  const others = memberCount - memberDomains.length;
+  return `Everyone at ${memberDomains.join(', ')}${others > 0 ? ` and ${formatCount(others, 'more member')}` : ''}`;
+}
+
 export function Members({ group, reload }: { readonly group: Group; readonly reload: () => void }): VNode<any> {
   const may = useMay();
   const { address } = group;
@@ -93,7 +100,7 @@ export function Members({ group, reload }: { readonly group: Group; readonly rel
   ];
   return h(
     Card,
-    { title: 'Members', description: formatCount(group.memberCount, 'member'), actions },
+    { title: 'Members', description: membersText(group), actions },
     h(SearchField, { label: 'Search members', value: search, onChange: setSearch }),
     loaded(load, ({ members: rows, next }) => {
       const nothing = search === '' ? 'No members yet' : 'No member matches';

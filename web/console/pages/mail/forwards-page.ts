@@ -1,11 +1,13 @@
-/** Lists everything that passes mail on to other servers, with a button that ends it. */
+/** Lists the forwards of accounts and all else that passes mail on to other servers, with buttons that add and end them. */
 import { h, type VNode } from 'preact';
+import { Button } from '../../../common/button.ts';
 import { SearchField } from '../../../common/form.ts';
 import { Badge, Card, Page } from '../../../common/layout.ts';
 import { useQuery } from '../../../common/router.ts';
 import { Empty, loaded } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
+import { addForward } from '../accounts/forward.ts';
 import { type Answer, type Args, call, useMay } from '../endpoints.ts';
 import { askForm, itemLink, muted, rowButton, twoLines } from '../parts.ts';
 
@@ -59,7 +61,7 @@ const columns: readonly Column<Forward>[] = [
   },
   { title: 'Goes to', cell: ({ targets }) => targets.map((target) => h('div', null, target)) },
   {
-    title: 'Copy here',
+    title: 'Keeps a copy',
     cell: ({ staysHere }) =>
       staysHere === null ? muted('Depends on the rule') : staysHere ? 'Yes' : h(Badge, { tone: 'warning' }, 'No'),
   },
@@ -69,7 +71,7 @@ export function ForwardsPage(): VNode<any> {
   const may = useMay();
   const [search, setSearch] = useQuery('search');
   const paging = usePaging<number>(search);
-  const load = useLoad(() => call('forward-list', {}), []);
+  const load = useLoad(() => call('forward-list', { withLocal: true }), []);
   const endButton = (forward: Forward) => {
     const { name, text, submit } = endingOf(forward);
     const title = `End forwarding from ${forward.address}?`;
@@ -83,7 +85,11 @@ export function ForwardsPage(): VNode<any> {
     Page,
     {
       title: 'Forwards',
-      description: 'Mail that is passed on to other servers. Outside members of a group are listed with the group.',
+      description:
+        'The forwards of accounts, and the aliases and filters that pass mail to other servers. Deputies and group members are not listed here.',
+      actions:
+        may('account-set') &&
+        h(Button, { kind: 'primary', onClick: () => addForward().then(load.reload) }, 'Add forward'),
     },
     h(
       Card,

@@ -1,12 +1,14 @@
 /** The shared mailboxes, and who may use each. */
 import { type ComponentChildren, h, type VNode } from 'preact';
+import { ApiError } from '../../../common/api.ts';
 import { Button } from '../../../common/button.ts';
 import { formatCount, formatNumber } from '../../../common/format.ts';
 import { Card, Page } from '../../../common/layout.ts';
 import { Link, navigate } from '../../../common/router.ts';
 import type { PageProps } from '../../../common/shell.ts';
-import { Empty, loaded } from '../../../common/states.ts';
+import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
+import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { storageText } from '../accounts/account-cells.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
@@ -28,12 +30,23 @@ export const SharedPage = ({ rest: [address] }: PageProps): ComponentChildren =>
 async function create(): Promise<void> {
   const created = await askForm({
     title: 'Add a shared mailbox',
+    text: 'To share the mailbox of a person, open their account and choose Share this mailbox.',
     submitLabel: 'Create mailbox',
     fields: {
       address: { label: 'Address', input: { ...addressInput, placeholder: 'support@example.org' } },
       displayName: { label: 'Name' },
     },
-    submit: ({ address, displayName }) => call('shared-create', { address: address.trim(), displayName }),
+    async submit({ address: typed, displayName }) {
+      const address = typed.trim();
+      try {
+        return await call('shared-create', { address, displayName });
+      } catch (error) {
+        if (!(error instanceof ApiError) || error.code !== 'accountExists') throw error;
+
+        toast(`${address} already has a mailbox, so none was created. You can share it here.`);
+        return { address };
+      }
+    },
   });
   if (created !== null) navigate(pathOf('shared', created.address));
 }
@@ -138,6 +151,7 @@ function SharedRights({ address }: { readonly address: string }): VNode<any> {
     h(
       Card,
       { title: 'Users' },
+      load.value?.deputy && h(Notice, null, `${load.value.deputy} can read this mailbox while its owner is away.`),
       loaded(load, ({ users }) =>
         table({
           label: 'Users',

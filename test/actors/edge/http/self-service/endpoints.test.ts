@@ -77,6 +77,7 @@ void test('none accepts an address, or acts on an address that leads to another 
     'app-password-create': { label: 'Phone' },
     'app-password-revoke': { id: 'x' },
     'forward-set': { targets: [], keepsCopy: true },
+    'away-end': {},
     'vacation-set': { vacation: null },
     'filter-save': { rules: [], version: '', deactivates: null },
     'script-activate': { name: 'x' },
