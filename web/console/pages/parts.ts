@@ -129,9 +129,10 @@ export function showSecret(title: string, label: string, secret: string, more = 
   });
 }
 
-/** Shows the further consequences of a change, if it has any. */
+/** Shows the further consequences of a change, if it has any. It leaves out a last sentence that only gives a command. */
 export function toastNotes({ notes = [] }: { readonly notes?: readonly string[] }): void {
-  if (notes.length > 0) toast(notes.join(' '), { tone: 'bad' });
+  const plain = notes.map((note) => note.replace(/(?<=\.) To [a-z ]+: ringpost .*$/, ''));
+  if (plain.length > 0) toast(plain.join(' '), { tone: 'bad' });
 }
 
 /** A dialog can have only one, because its id is fixed. */

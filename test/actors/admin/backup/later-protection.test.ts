@@ -42,6 +42,7 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
     'token create robbed@ --scope api',
     'account set robbed@ --forward ann@',
     `sieve put robbed@ ${directory}/out.sieve`,
+    'account away robbed@ --until 2099-01-01 --deputy ann@ --access',
     'shared grant ann@ left@ read',
     'shared grant ann@ robbed@ write',
     'group create team@ ann@ gone@',
@@ -97,6 +98,7 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
   );
   assert.equal(read('address', 'robbed@example.org', 'resolve').target.forward, undefined);
   assert.doesNotMatch(JSON.stringify(read('mailbox', robbed!.mailboxId, 'filter')), /thief/);
+  assert.equal(read('mailbox', robbed!.mailboxId, 'away'), null);
   assert.equal(read('sign-in', signIn.key, 'identity').user, blockedUser);
   const [eve] = read('operators', 'cluster', 'list');
   assert.deepEqual([eve.enabled, eve.roles], [false, ['desk']]);
@@ -120,6 +122,27 @@ void test('an account that a damaged newer backup lacks is not taken for removed
     nowMs: small.startMs,
   });
   assert.deepEqual([carriedOver.length, undone.length], [0, 1]);
+});
+
+void test('a restored absence ends at its time, also if that has passed', async () => {
+  const original = await small.originalWorld();
+  const deputy = { accountId: 'deputy', getsCopies: true, mayRead: true };
+  await small.ask(original, 'mailbox', 'box', {
+    kind: 'setAway',
+    away: { untilMs: small.startMs + 2 * dayMs, reply: 'Ill', deputy },
+  });
+
+  for (const [days, expected] of [
+    [1, 'lr'],
+    [3, ''],
+  ] as const) {
+    const { world } = await small.restored(small.readerOf(original.store), days * dayMs);
+    const rights = () =>
+      small.query(world, 'mailbox', 'box', { kind: 'folderRights', accountId: 'deputy', folderId: 1 });
+    assert.equal(rights(), expected);
+    await small.pass(world, 2 * dayMs);
+    assert.equal(rights(), '');
+  }
 });
 
 void test('the kept mail of an old backup stays for a week after the restore', async () => {

@@ -171,8 +171,9 @@ void test('the requests behind the Undo buttons undo an offboarding, and no othe
   }
 
   const live = await liveKinds(context, account);
+  // The user of the provider is unblocked, and bound again at the next sign-in.
   assert.deepEqual(
     undone.filter((kind) => !live.includes(kind)),
-    ['login', 'passedOnRights'],
+    ['login', 'providerIdentity', 'passedOnRights'],
   );
 });

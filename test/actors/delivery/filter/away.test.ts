@@ -10,6 +10,7 @@ import { until } from '../../../../drill/harness/wait.ts';
 import type { View } from '../../../../runtime/actor/actor.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
+import { exactTime } from '../../../../runtime/base/time-range.ts';
 import { operator } from '../../admin/access/access-world.ts';
 import { noticesOf } from '../../admin/access/notices.ts';
 import { call } from '../../admin/life-cycle/samples.ts';
@@ -17,7 +18,7 @@ import { FilterWorld, soon } from './filter-world.ts';
 
 let world: FilterWorld;
 let aheadMs = 0;
-const clock = { ...systemClock, nowMs: () => Date.now() + aheadMs };
+const clock = { ...systemClock, nowMs: () => Date.now() + aheadMs, range: () => exactTime(Date.now() + aheadMs) };
 before(async () => void (world = await FilterWorld.open({ clock })));
 after(() => world.admin.stop());
 
