@@ -292,7 +292,8 @@ function* entryLines({ head, all }: Lookahead<string>): Generator<LogicalLine> {
   if (pending !== null) yield pending;
 }
 
-const patternOrNull = (text: string): string | null => unlessInvalid(() => parsePattern(bareAddress(text)));
+const patternOrNull = (text: string): string | null =>
+  /[@.:\P{ASCII}]/u.test(text) ? unlessInvalid(() => parsePattern(bareAddress(text))) : null;
 
 function plainEntries(text: string): Found[] {
   if (isPattern(text))

@@ -112,6 +112,9 @@ export function openSuppressions(
       reasonValues.unsubscribe,
       '(re)?subscribed active delivered allow(ed)? whitelist(ed)? soft(bounced?)? transient temporary',
     ),
+    // A status can also be the code of a bounce.
+    isDecisive: (value, header) =>
+      header === 'status' && !/^(?:[45]|(?:hard.?)?bounce|suppressed|blocked)/i.test(value),
     isKey: isBareAddress,
     isTable: () => true,
     readRow(row) {

@@ -122,6 +122,14 @@ void test('add, search, export, import and remove', async () => {
   });
 });
 
+void test('an unclear column stops the import until a flag assigns or ignores it', async () => {
+  const file = 'Who,Decision\np.example,block\nq.example,allow\n';
+  const line = 'block import - --dry-run --column Who=sender';
+  assert.match((await cli(line, file)).err, /"Decision".*--column 2=MEANING/s);
+  assert.deepEqual(await json(`${line} --column 2=list`, file), { valid: 1, skipped: 1 });
+  assert.deepEqual(await json(`${line} --ignore-columns Decision`, file), { valid: 2, skipped: 0 });
+});
+
 void test('a domain admin pages through its own lists only, and they end with the domain', async () => {
   const admin = operator('domain-admin', ['a.example', 'c.example']);
   const entries = ['p.example', 'q.example', 'r.example'].map((sender) => ({ sender }));

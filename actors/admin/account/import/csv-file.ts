@@ -111,6 +111,7 @@ type Column = keyof typeof meanings;
 
 function kindOf<Result>(read: (row: Row<Column>) => Outcome<Result>): TableKind<Column, Result> {
   let hasAliases = false;
+  let hasDomains = false;
   return {
     badLine,
     meanings,
@@ -124,6 +125,11 @@ function kindOf<Result>(read: (row: Row<Column>) => Outcome<Result>): TableKind<
     isKey: isBareAddress,
     isTable: () => true,
     readRow(row) {
+      const written = row.value('address') || row.value('user');
+      if (hasDomains && /^(?:total|sum|summe)$/i.test(written))
+        return [{ skipped: 'It is the total of a spreadsheet.' }];
+
+      hasDomains ||= written.includes('@');
       hasAliases ||= row.value('address').includes('smtp:');
       return [read(row)];
     },

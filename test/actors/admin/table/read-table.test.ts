@@ -54,6 +54,7 @@ const files: readonly (readonly [Kind, source: string, text: string, expected: s
     'Display name,User principal name,Block credential,Soft deletion time stamp,Password never expires,Proxy addresses\nAl,u1@x.test,False,,True,smtp:o@x.test+SMTP:a@x.test\nBo,b@x.test,True,,True,\nCy,c@x.test,False,2026-03-14 10:00:00Z,True,\nDi,d_y.test#EXT#@x.test,False,,True,SMTP:d@y.test',
     'a/Al; b/Bo/false; skipped; skipped',
   ],
+  ['accounts', 'a sheet with a total', 'email,quota\na@x.test,2048\nTotal,2048', 'a/2048; skipped'],
   ['accounts', 'the template of Microsoft 365', 'User Name,Display Name,Address\na@x.test,Al,1 Main St', 'a/Al'],
   [
     'accounts',
@@ -199,6 +200,7 @@ void test('a file that could be misread is refused with its cause', () => {
     ['senders', 'sender,Status\na@x.test,toegestaan', /"Status"/],
     ['senders', 'sender,Recipient\na@x.test,b@x.test', /"Recipient"/],
     ['suppressions', 'email,status\na@x.test,bounced\nb@x.test,subscribed', /"status"/],
+    ['suppressions', 'email,status\na@x.test,aangemeld', /"status"/],
     ['suppressions', 'email,expires\na@x.test,2020-01-01', /"expires"/],
     ['suppressions', `email${',a'.repeat(1_000)}`, /more than 1000 columns/],
     ['suppressions', 'a'.repeat(1_000_001), /million characters/],
