@@ -217,7 +217,7 @@ export interface Task {
 }
 
 export type TaskCommand =
-  /** Answers with the unfinished task of an equal order, if there is one. Refused with `busy`. */
+  /** Answers with the unfinished task of an equal order, if there is one. Refused with `backupTasksFull`. */
   | { readonly kind: 'add'; readonly order: TaskOrder }
   | { readonly kind: 'cancel'; readonly id: string }
   /** Removes stale tasks, and leases the oldest unfinished one. */

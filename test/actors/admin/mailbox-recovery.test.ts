@@ -6,6 +6,7 @@ import { accounts } from '../../../actors/directory/account/protocol.ts';
 import { mailboxOf, query } from '../../../actors/admin/directory.ts';
 import { missingMessages } from '../../../actors/admin/mailbox/recovery/missing-messages.ts';
 import { mailboxRestoreAccount } from '../../../actors/admin/mailbox/recovery/restore-admin.ts';
+import { mailboxUndeletePreview } from '../../../actors/admin/mailbox/recovery/undelete-preview.ts';
 import { parseSince } from '../../../actors/admin/mailbox/recovery/undelete.ts';
 import { lookUpOwners } from '../../../actors/admin/store/verify-result.ts';
 import { type MailboxCommand, mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
@@ -49,6 +50,11 @@ void test('undelete restores the last copy of what is gone, and skips what was m
   await world.expunge(inbox, [1, 2, 3]);
   await world.expunge(trash, [1]);
   assert.equal((await world.json(['mailbox', 'undelete', ann, '--dry-run'])).restored, 2);
+  const { folders } = await mailboxUndeletePreview.handle(world.context, { address: ann, sinceMs: 0 }, Buffer.alloc(0));
+  assert.deepEqual(
+    folders.flatMap(({ name, ids }) => ids.map((id) => `${name} ${id[2]}`)),
+    ['INBOX 3', 'Trash 1'],
+  );
   assert.match((await world.cli(['mailbox', 'undelete', ann, '--folder', 'Nope', '--json'])).err, /noSuchFolder/);
   assert.match((await world.cli(['mailbox', 'undelete', ann, '--into', 'a//b', '--json'])).err, /badFolderName/);
   assert.deepEqual(await world.listed(), ['Archive 1 m1']);

@@ -133,6 +133,33 @@ void describe('roles', () => {
       );
     }
   });
+
+  void test('a requested restore needs the permissions of the command, and takes no location', async () => {
+    const needed = ['backup.run', 'mail.read', 'mail.write', 'account.write'] as const;
+    const args = {
+      which: 'first',
+      address: 'ann@a.example',
+      backupId: 'b',
+      folder: null,
+      into: null,
+      isDryRun: false,
+      isSameOwner: true,
+    };
+    const codeOf = async (rights: Partial<Caller>, more = {}) =>
+      (
+        await world.outcome({ ...operator('none'), permissions: needed, ...rights }, 'backup-restore-mailbox', {
+          ...args,
+          ...more,
+        })
+      ).error?.code;
+
+    assert.equal(await codeOf({}), 'backupsNotSetUp');
+    assert.equal(await codeOf({ domains: ['a.example'] }), 'notAllowed');
+    for (const lacking of needed)
+      assert.equal(await codeOf({ permissions: needed.filter((each) => each !== lacking) }), 'notAllowed');
+    for (const more of [{ from: 'elsewhere' }, { backupId: '../b' }])
+      assert.equal(await codeOf({}, more), 'badArguments');
+  });
 });
 
 void test('no built-in role but admin has a permission that exposes content or secrets, and an observer only reads', () => {

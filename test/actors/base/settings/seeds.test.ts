@@ -45,9 +45,12 @@ void test('--set of a node that runs on: a secret would be in the list of proces
   assert.match(told.join(), refusal.message);
 });
 
-void test('no key is both a node’s and the cluster’s, and a slip in one of the cluster is found', () => {
+void test('only the size limit is both a node’s and the cluster’s, and a slip in one of the cluster is found', () => {
   const nodeKeys = new Set(configSchema.keys(machine).map(({ key }) => key));
-  for (const name of settingNames) assert.ok(!nodeKeys.has(name), name);
+  assert.deepEqual(
+    settingNames.filter((name) => nodeKeys.has(name)),
+    ['limits.messageBytesMax'],
+  );
   const load = () => configSchema.load({ machine, sets: ['relai=127.0.0.1:2526'], alsoKnown: settingNames });
   assert.throws(load, { code: 'unknownConfigKey', message: /relay/ });
 });
