@@ -44,6 +44,7 @@ export default {
   endpoints: async () => [
     ...(await import('../../actors/admin/sign-in/sign-in-admin.ts')).signInAdmin,
     (await import('../../actors/admin/sign-in/invitation.ts')).accountInvite,
+    (await import('../../actors/admin/sign-in/invitation.ts')).accountInviteMany,
   ],
   async routes({ node, throttle, logins, log, bug }) {
     const { routesOnFirstUse } = await import('../../actors/edge/http/on-first-use.ts');

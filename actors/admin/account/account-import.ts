@@ -9,6 +9,7 @@ import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, safeText } from '../../../runtime/cli/units.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { columnFlags, columnOptionsOf, readImportedLines } from '../imported-text.ts';
+import { accountInviteMany, invitationsPerCallMax } from '../sign-in/invitation.ts';
 import { accountImport } from './account-admin.ts';
 import type { Entry } from './import/entry.ts';
 
@@ -39,6 +40,8 @@ export const accountImportCli: readonly CliRow[] = [
       { flags: '--format <format>', summary: 'passwd, csv or jsonl; detected by default' },
       ...columnFlags,
       { flags: '--encoding <name>', summary: 'encoding of a file that is not UTF-8 or UTF-16, e.g. windows-1252' },
+      { flags: '--invite', summary: 'print CSV with an invitation link for each account that has no password and no link' },
+      { flags: '--reinvite', summary: 'as --invite, but also replace unused links, which then stop working' },
       { flags: '--progress', summary: 'show progress even when standard error is not a terminal' },
     ],
     examples: [
@@ -46,12 +49,18 @@ export const accountImportCli: readonly CliRow[] = [
       'ringpost account import /etc/passwd --shadow /etc/shadow --domain example.org',
       'ringpost account import postfix-accounts.cf --quotas dovecot-quotas.cf',
       'ringpost account import accounts.csv',
+      'ringpost account import accounts.csv --invite > invitations.csv',
       'ringpost account import accounts.jsonl',
       'ringpost account import - < accounts.jsonl',
     ],
     needs: 'node',
     async run(cli, input) {
       const entries = await readEntries(cli, input);
+      const replace = input.flag('reinvite');
+      const invites = replace || input.flag('invite');
+      // Shows a missing permission before any account is created.
+      if (invites) await cli.node.call(accountInviteMany, { addresses: [] });
+
       const { created, existed, failures } = await createAccounts(cli, entries, input.flag('progress'));
       for (const { entry, text } of failures.sort((a, b) => a.entry.lineNumber - b.entry.lineNumber)) {
         cli.note(safeText(`line ${entry.lineNumber}: ${entry.account.address}: ${text}`));
@@ -60,11 +69,16 @@ export const accountImportCli: readonly CliRow[] = [
       const locked = entries.filter((entry) => entry.account.enabled === false && !refusedEntries.has(entry));
       if (created > 0 && locked.length > 0) cli.note(safeText(lockedNote(locked)));
       if (existed > 0 && !cli.isJson) cli.note('Existing accounts keep their password, name and quota.');
-      await cli.print(
-        { created, existed, failed: failures.length },
-        ({ failed }) =>
-          `${formatCount(created)} created, ${formatCount(existed)} existed, ${formatCount(failed)} refused.`,
-      );
+
+      const totals = { created, existed, failed: failures.length };
+      const summary = `${formatCount(created)} created, ${formatCount(existed)} existed, ${formatCount(totals.failed)} refused.`;
+      if (invites) {
+        if (!cli.isJson) cli.note(summary);
+        const imported = entries.filter((entry) => !refusedEntries.has(entry));
+        const { invitations, csv } = await invite(cli, imported, replace, input.flag('progress'));
+        await cli.print({ ...totals, invitations }, () => csv);
+      } else await cli.print(totals, () => summary);
+
       if (failures.length > 0) {
         throw refused('partlyImported', {
           problem: 'Some accounts were refused.',
@@ -80,6 +94,22 @@ export const accountImportCli: readonly CliRow[] = [
     },
   },
 ];
+
+async function invite(cli: Cli, entries: readonly Entry[], replace: boolean, showsProgress: boolean) {
+  const progress = startProgress(cli.io, cli.clock, 'invitations', showsProgress);
+  const answers = [];
+  for (let at = 0; at < entries.length; at += invitationsPerCallMax) {
+    const addresses = entries.slice(at, at + invitationsPerCallMax).map(({ account }) => account.address);
+    answers.push(await cli.node.call(accountInviteMany, { addresses, replace }));
+    progress.report(at + addresses.length, (at + addresses.length) / entries.length);
+  }
+  progress.end();
+
+  const kept = answers.reduce((sum, answer) => sum + answer.kept, 0);
+  if (kept > 0) cli.note(`Invited earlier: ${formatCount(kept)}. If those links are lost, use --reinvite.`);
+  const csv = [answers[0]?.csvHeader ?? '', ...answers.map((answer) => answer.csv)].join('');
+  return { invitations: answers.flatMap((answer) => answer.invitations), csv: csv.replaceAll('\r\n', '\n').trimEnd() };
+}
 
 function lockedNote(locked: readonly Entry[]): string {
   const named = locked.slice(0, namedAccountsMax).map(({ account }) => account.address);

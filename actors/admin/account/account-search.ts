@@ -9,10 +9,12 @@
  */
 import { domainToASCII, domainToUnicode } from 'node:url';
 import { z } from 'zod';
+import { fallback } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { holds } from '../access/roles.ts';
+import { isShared } from '../access/rules/accounts.ts';
 import { byAccount, seesAddress } from '../access/scope.ts';
 import { accounts } from '../../directory/account/protocol.ts';
 import { type DomainAddress, localDomains } from '../../directory/local-domain/protocol.ts';
@@ -22,6 +24,7 @@ import { type ListedAddress, listedAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, domainsOf, type ListPage, listArgs, query } from '../directory.ts';
 import { listHoldings, resolveAccount } from '../life-cycle/walk.ts';
+import { accountUser, hasUnusedLink, signOfUse } from '../sign-in/users.ts';
 import { type ListedAccount, listedAccount } from './account-admin.ts';
 import { addressesAtOnceMax } from './address-scan.ts';
 
@@ -48,8 +51,11 @@ const searchArgs = z.strictObject({
   limit: z.int().min(1).max(200).default(50),
 });
 
+/** How an account is reached. Null if it is not active, or if that cannot be read now. */
+type AccountUse = 'signsIn' | 'invited' | 'noPassword' | 'shared' | null;
+
 export type FoundAddress =
-  | ({ readonly type: 'account' } & ListedAccount)
+  | ({ readonly type: 'account'; readonly use: AccountUse } & ListedAccount)
   | (Omit<ListedAddress, 'type'> & { readonly type: Exclude<ListedAddress['type'], 'account'> });
 
 export const accountSearch = adminRow({
@@ -66,10 +72,26 @@ export const accountSearch = adminRow({
 });
 
 async function foundAddress(context: AdminContext, entry: DomainAddress): Promise<FoundAddress> {
-  if (entry.type === 'account') return { type: 'account', ...(await listedAccount(context, entry)) };
+  if (entry.type === 'account') {
+    const account = await listedAccount(context, entry);
+    return { type: 'account', ...account, use: await useOf(context, account) };
+  }
+
   const listed = await listedAddress(context, entry.address);
   // During a rename, the address can already be primary while the list still calls it an alias.
   return { ...listed, type: listed.type === 'account' ? 'unfinished' : listed.type };
+}
+
+async function useOf(context: AdminContext, { address, accountId, state, managed }: ListedAccount): Promise<AccountUse> {
+  const read = async (): Promise<AccountUse> => {
+    const subject = { realm: 'account', id: accountId } as const;
+    if (await isShared(context, address)) return 'shared';
+    if (managed?.fields.includes('password') || (await signOfUse(context.core, subject)) !== null) return 'signsIn';
+
+    const user = await accountUser(context.core, subject);
+    return user !== null && (await hasUnusedLink(context.core, user)) ? 'invited' : 'noPassword';
+  };
+  return state === 'active' ? await read().catch(fallback(null)) : null;
 }
 
 function splitPrefix(typed: string): { readonly start: string; readonly domainStart: string } {
@@ -192,8 +214,10 @@ export const accountShow = adminRow({
       query(context, mailboxes.ref(mailboxId), { kind: 'summary', withAddresses: true }),
     ]);
     const others = addresses?.filter((each) => each !== address && seesAddress(context.caller, each));
+    const listed = await listedAccount(context, { address, accountId, mailboxId });
     return {
-      ...(await listedAccount(context, { address, accountId, mailboxId })),
+      ...listed,
+      use: await useOf(context, listed),
       hasPassword: credentials.some(({ kind }) => kind === 'password'),
       /** The other addresses that deliver to its mailbox. Null if an older node leads the mailbox's shard. */
       aliases: others ?? null,

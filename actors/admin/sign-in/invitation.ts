@@ -5,7 +5,7 @@
  */
 import { z } from 'zod';
 import { dayMs } from '../../../runtime/base/durations.ts';
-import { refused } from '../../../runtime/base/errors.ts';
+import { fallback, refused } from '../../../runtime/base/errors.ts';
 import { durationQuantity } from '../../../runtime/base/quantities.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
@@ -14,14 +14,14 @@ import { formatTime } from '../../../runtime/cli/units.ts';
 import { readableTime } from '../../delivery/routing/server-notice.ts';
 import { accounts, refuseIfManaged } from '../../directory/account/protocol.ts';
 import { hashInvitation, invitationMsMax, signInOf } from '../../directory/sign-in/protocol.ts';
-import { domainOfAddress, parseSender } from '../../mail/address.ts';
+import { domainOfAddress, parseAddress, parseSender } from '../../mail/address.ts';
 import { isShared } from '../access/rules/accounts.ts';
-import { byAccount } from '../access/scope.ts';
+import { accountDomains, byAccount } from '../access/scope.ts';
 import { requireOwnPasswordChange } from '../account/account-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query } from '../directory.ts';
 import { linkOrigin } from './sign-in-admin.ts';
-import { newToken, signOfUse, userOf } from './users.ts';
+import { hasUnusedLink, newToken, signOfUse, userOf } from './users.ts';
 
 export const accountInvite = adminRow({
   name: 'account-invite',
@@ -77,6 +77,63 @@ export const accountInvite = adminRow({
     return { ...invitation, sentTo };
   },
 });
+
+/** An audit record names at most 20 items, and must name each person who was invited. */
+export const invitationsPerCallMax = 20;
+
+/** These refusals mean that an address needs no invitation. */
+const needlessCodes = ['noSuchAccount', 'userDisabled', 'managedByDirectory', 'accountInUse'];
+
+export const accountInviteMany = adminRow({
+  name: 'account-invite-many',
+  permission: 'password.write',
+  summary: 'Invite those of several accounts that have no way to sign in',
+  args: z.strictObject({
+    addresses: z.array(z.string()).max(invitationsPerCallMax),
+    /** Otherwise a link that may have been handed out stays valid, and its account gets no new one. */
+    replace: z.boolean().default(false),
+  }),
+  auditFields: ['addresses'],
+  access: {
+    scope: 'filtered',
+    domains: async ({ addresses }, context) =>
+      (await Promise.all(addresses.map((address) => accountDomains(context, address)))).flat(),
+    also: [{ permission: 'mail.read' }],
+    // The host name in a link can lie in another hosted domain.
+    isUnmasked: true,
+  },
+  async run(context, { addresses, replace }) {
+    await requireOwnPasswordChange(context);
+    const { csvLine } = await import('../csv-cells.ts');
+
+    const distinct = [...new Set(addresses.map((address) => parseAddress(address).normalised))];
+    const outcomes = await Promise.all(
+      distinct.map((address) => inviteIfUnused(context, address, replace).catch(fallback(null, ...needlessCodes))),
+    );
+    const invitations = outcomes.filter((outcome) => outcome !== null && outcome !== 'kept');
+    const lines = invitations.map(({ address, name, url, expiresAtMs }) =>
+      csvLine([address, name, url, new Date(expiresAtMs).toUTCString()]),
+    );
+    return {
+      invitations,
+      kept: outcomes.filter((outcome) => outcome === 'kept').length,
+      csvHeader: csvLine(['address', 'name', 'link', 'expires']),
+      csv: lines.join(''),
+    };
+  },
+});
+
+async function inviteIfUnused(context: AdminContext, address: string, replace: boolean) {
+  const { accountId } = await accountOf(context, address);
+  const user = await userOf(context, { realm: 'account', id: accountId });
+  const credentials = await query(context, accounts.ref(accountId), { kind: 'credentialList' });
+  // An alias must not yield a link to its account. An account with a token is invited only singly, with a notice.
+  if (user?.name !== address || credentials.length > 0) return null;
+  if (!replace && (await hasUnusedLink(context.core, user))) return 'kept';
+
+  const { url, expiresAtMs } = await accountInvite.handle(context, { address }, new Uint8Array(0));
+  return { address, name: user.facts!.displayName, url, expiresAtMs };
+}
 
 function checkedRecipient(text: string, address: string, origin: string): string {
   const recipient = parseSender(text).normalised;

@@ -90,6 +90,11 @@ export async function signOfUse(core: CoreApi, subject: Subject): Promise<string
   return identity === null ? null : 'is bound to the identity provider';
 }
 
+/** Returns true if an unused link to the account still works. */
+export async function hasUnusedLink(core: CoreApi, { subject, stamp }: User): Promise<boolean> {
+  return (await core.query(signInOf(subject), { kind: 'linkStamps' }, signInOptions)).includes(stamp);
+}
+
 /** Mail clients cannot ask for a second factor, so an account that has one must use app passwords in them. */
 export async function alignAppPasswords(core: CoreApi, facts: AccountFacts, factors: FactorFacts): Promise<void> {
   const isOn = hasSecondFactor(factors);

@@ -11,7 +11,7 @@ import { useWhoami } from '../../whoami.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { isManaged, managedNotice, sourceBadge } from '../managed.ts';
 import { addressInput, askForm, muted, pathOf, toastNotes } from '../parts.ts';
-import { stateBadge, storageText } from './account-cells.ts';
+import { accountBadges, storageText } from './account-cells.ts';
 import { changeName, changeQuota, inviteAccount, removeAccount, resetPassword } from './account-dialogs.ts';
 import { AccountGroups } from './account-groups.ts';
 import { AwayCard } from './away.ts';
@@ -131,7 +131,7 @@ function Details({ account, reload }: Props): VNode<any> {
     { title: 'Account', actions },
     h(Facts, {
       facts: [
-        ['Status', [stateBadge(account.state), sourceBadge(account)]],
+        ['Status', [accountBadges(account), sourceBadge(account)]],
         ['Name', account.displayName || muted('None')],
         ['Created', formatTime(account.createdAtMs)],
         ['Recent mail', may('trace-search') ? [search('to', 'Received'), ' · ', search('from', 'Sent')] : null],

@@ -14,7 +14,7 @@ import { type Answer, call, type useMay } from '../endpoints.ts';
 import { addGroup } from '../groups/group-dialogs.ts';
 import { sourceBadge } from '../managed.ts';
 import { itemLink, pathOf, rowButton, twoLines } from '../parts.ts';
-import { stateBadge, storageText } from './account-cells.ts';
+import { accountBadges, stateBadge, storageText } from './account-cells.ts';
 import { addAccount, addAlias, editAlias, removeAlias } from './account-dialogs.ts';
 import { AccountPage } from './account-page.ts';
 import { RemovedAccounts } from './removed-accounts.ts';
@@ -36,7 +36,7 @@ const columns: readonly Column<Row>[] = [
   { title: 'Address', cell: addressCell },
   {
     title: 'Status',
-    cell: (row) => (row.type === 'account' ? [stateBadge(row.state), sourceBadge(row)] : stateBadge(row.type)),
+    cell: (row) => (row.type === 'account' ? [accountBadges(row), sourceBadge(row)] : stateBadge(row.type)),
   },
   { title: 'Messages', kind: 'number', cell: (row) => (row.type === 'account' ? formatNumber(row.messages) : '–') },
   { title: 'Storage', kind: 'number', cell: (row) => (row.type === 'account' ? storageText(row) : '–') },
