@@ -87,6 +87,7 @@ export default {
     ...(await import('../../actors/admin/account/account-unlock.ts')).accountUnlockAdmin,
     ...(await import('../../actors/admin/address/address-admin.ts')).addressAdmin,
     ...(await import('../../actors/admin/account/app-password-admin.ts')).appPasswordAdmin,
+    ...(await import('../../actors/admin/import-preview/preview-admin.ts')).importPreviewAdmin,
   ],
   lifeCycle: async () => [
     (await import('../../actors/admin/queue/holdings.ts')).sendLimitHolding,

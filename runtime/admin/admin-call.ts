@@ -15,9 +15,11 @@ export interface AdminCall {
 const argumentBytesMax = 8 * 1024 * 1024;
 /** A batch of an import, or one message that is larger than a batch. */
 export const uploadBytesMax = 300 * 1024 * 1024;
+/** Such a body stays in memory until the client has read the response. */
+const convertBytesMax = 32 * 1024 * 1024;
 
-export const bodyBytesMaxOf = (row: AdminRow): number =>
-  row.transfer === 'upload' ? uploadBytesMax : argumentBytesMax;
+export const bodyBytesMaxOf = ({ transfer }: AdminRow): number =>
+  transfer === 'upload' ? uploadBytesMax : transfer === 'convert' ? convertBytesMax : argumentBytesMax;
 
 /**
  * @param uploadArguments the query parameter `arguments`, which an upload uses because its body holds the bytes
@@ -28,10 +30,10 @@ export async function runCall(
   uploadArguments = '{}',
 ): Promise<{ json: unknown } | { bytes: AsyncIterable<Uint8Array> }> {
   const { row, body } = call;
-  const isUpload = row.transfer === 'upload';
+  const isUpload = row.transfer === 'upload' || row.transfer === 'convert';
   const text = isUpload ? uploadArguments : Buffer.from(body).toString('utf8');
   const result = await call.run(parseJson(text), isUpload ? body : new Uint8Array(0));
-  if (row.transfer !== 'download') return { json: result ?? null };
+  if (row.transfer !== 'download' && row.transfer !== 'convert') return { json: result ?? null };
   const pieces = (result as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
   const first = await pieces.next();
   return { bytes: reported(first, pieces, call) };

@@ -21,8 +21,8 @@ export interface EndpointContext {
   readonly random: Random;
 }
 
-/** `upload`: the request carries raw bytes. `download`: the answer is raw bytes, an `AsyncIterable<Uint8Array>`. */
-export type Transfer = 'json' | 'upload' | 'download';
+/** `upload`: the request carries raw bytes. `download`: the answer is raw bytes, an `AsyncIterable<Uint8Array>`. `convert`: both. */
+export type Transfer = 'json' | 'upload' | 'download' | 'convert';
 
 export interface AdminRow<Input = unknown, Answer = unknown, Context extends EndpointContext = EndpointContext> {
   /** Words joined by dashes, e.g. `account-add`: the last part of the URL. */

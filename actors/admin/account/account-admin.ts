@@ -263,7 +263,7 @@ export const accountImport = adminRow({
 });
 
 /** Returns null unless a directory owns the account, in which case "existed" would hide that the file has no effect on it. */
-async function importRefusal(context: AdminContext, address: string): Promise<ErrorData | null> {
+export async function importRefusal(context: AdminContext, address: string): Promise<ErrorData | null> {
   const target = await targetOf(context, parseAddress(address));
   if (target?.type !== 'mailbox') return null;
   const { managed } = await query(context, accounts.ref(target.accountId), { kind: 'facts' });

@@ -160,6 +160,15 @@ export async function* allMembers(
   } while (next !== null);
 }
 
+/** Lists the members that an import with `replace` removes. */
+export async function* staleMembers(call: Call, group: string, isInFile: (address: string) => boolean): AsyncGenerator<string> {
+  const { sharedMailbox } = await call(groupShow, { address: group });
+  for await (const { address: given, type, status } of allMembers(call, group)) {
+    const one = type === 'outside' ? parseSender(given).normalised : given;
+    if (!isInFile(one) && status !== 'unsubscribed' && one !== sharedMailbox) yield one;
+  }
+}
+
 export interface ImportOptions {
   readonly address: string;
   readonly replace: boolean;
@@ -170,7 +179,7 @@ export interface ImportOptions {
 /** @throws {OperationError} `nothingImported`, `tooManyMembers` */
 export async function importMembers(call: Call, file: MemberFile, options: ImportOptions): Promise<ImportedMembers> {
   const { address: group, dryRun } = options;
-  const { sharedMailbox } = await call(groupShow, { address: group });
+  await call(groupShow, { address: group });
   requireSize(file);
   const [problems, notes, seen] = [[...file.problems], [...file.notes], new Set<string>()];
   let [added, suspended] = [0, 0];
@@ -192,10 +201,7 @@ export async function importMembers(call: Call, file: MemberFile, options: Impor
   // A row that was refused may be a misspelling of a member.
   if (options.replace && problems.length > 0) notes.push('No member is removed while the file has errors.');
   else if (options.replace) {
-    for await (const { address: given, type, status } of allMembers(call, group)) {
-      const one = type === 'outside' ? parseSender(given).normalised : given;
-      if (!seen.has(one) && status !== 'unsubscribed' && one !== sharedMailbox) stale.push(one);
-    }
+    for await (const one of staleMembers(call, group, (member) => seen.has(member))) stale.push(one);
   }
   for (let start = dryRun ? stale.length : 0; start < stale.length; start += membersAtOnce) {
     await call(groupImport, { address: group, remove: stale.slice(start, start + membersAtOnce) });

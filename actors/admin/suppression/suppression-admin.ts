@@ -42,7 +42,7 @@ export interface ListedSuppression {
 const hasNoAccount = (sender: string): boolean => /^(?:network|uid):[\w.:]{1,60}$/.test(sender);
 
 /** @throws {OperationError} `noSuchAccount` */
-async function listOwner(context: AdminContext, sender: string): Promise<string | null> {
+export async function listOwner(context: AdminContext, sender: string): Promise<string | null> {
   if (sender === globalSender) return null;
   return hasNoAccount(sender) ? sender : (await accountOf(context, sender)).accountId;
 }

@@ -26,6 +26,7 @@ import type * as members from '../../../actors/admin/group/members-admin.ts';
 import type * as deletedHeld from '../../../actors/admin/held/deleted-admin.ts';
 import type * as held from '../../../actors/admin/held/held-admin.ts';
 import type * as impact from '../../../actors/admin/impact/impact-admin.ts';
+import type { pastedList } from '../../../actors/admin/import-preview/preview-admin.ts';
 import type * as legalHold from '../../../actors/admin/legal-hold/legal-hold-admin.ts';
 import type * as lifeCycle from '../../../actors/admin/life-cycle/life-cycle-admin.ts';
 import type { logsAdmin } from '../../../actors/admin/logs/logs.ts';
@@ -53,7 +54,7 @@ import type * as settings from '../../../actors/admin/settings/settings.ts';
 import type * as rights from '../../../actors/admin/shared/rights-admin.ts';
 import type * as shared from '../../../actors/admin/shared/shared-admin.ts';
 import type { forwardList } from '../../../actors/admin/sieve/forward-list.ts';
-import type { accountInvite } from '../../../actors/admin/sign-in/invitation.ts';
+import type { accountInvite, accountInviteMany } from '../../../actors/admin/sign-in/invitation.ts';
 import type * as signIn from '../../../actors/admin/sign-in/sign-in-admin.ts';
 import type { spamListSet, spamLists } from '../../../actors/admin/spam/lists-admin.ts';
 import type * as spam from '../../../actors/admin/spam/spam-admin.ts';
@@ -69,7 +70,9 @@ interface Endpoints {
   'account-away': typeof accountAway;
   'account-enable': typeof account.accountEnable;
   'account-end': typeof lifeCycle.accountEnd;
+  'account-import': typeof account.accountImport;
   'account-invite': typeof accountInvite;
+  'account-invite-many': typeof accountInviteMany;
   'account-list': typeof account.accountList;
   'account-offboard': typeof lifeCycle.accountOffboard;
   'account-passwd': typeof account.accountPasswd;
@@ -86,7 +89,6 @@ interface Endpoints {
   'address-remove': typeof address.addressRemove;
   'address-set': typeof address.addressSet;
   'allow-add': typeof listRows.allow.add;
-  'allow-check-file': typeof listRows.allow.checkFile;
   'allow-list': typeof listRows.allow.list;
   'allow-remove': typeof listRows.allow.remove;
   'alerts-test': typeof alertsTest;
@@ -97,7 +99,6 @@ interface Endpoints {
   'backup-task-list': typeof backupTask.backupTaskList;
   'backup-task-start': typeof backupTask.backupTaskStart;
   'block-add': typeof listRows.block.add;
-  'block-check-file': typeof listRows.block.checkFile;
   'block-list': typeof listRows.block.list;
   'block-remove': typeof listRows.block.remove;
   'certificate-list': typeof certificate.certificateList;
@@ -128,7 +129,6 @@ interface Endpoints {
   'group-create': typeof group.groupCreate;
   'group-export': typeof members.groupExport;
   'group-import': typeof members.groupImport;
-  'group-import-csv': typeof members.groupImportCsv;
   'group-list': typeof group.groupList;
   'group-members': typeof members.groupMembers;
   'group-remove': typeof group.groupRemove;
@@ -167,6 +167,7 @@ interface Endpoints {
   'operator-token-create': typeof token.operatorTokenCreate;
   'operator-token-list': typeof token.operatorTokenList;
   'operator-token-revoke': typeof token.operatorTokenRevoke;
+  'pasted-list': typeof pastedList;
   'permission-list': typeof role.permissionList;
   'pool-list': typeof pool.poolList;
   'pool-set': typeof pool.poolSet;
@@ -282,12 +283,15 @@ export async function upload<Name extends keyof Endpoints>(
   args: Args<Name>,
   body: Blob | string,
 ): Promise<Answer<Name>> {
+  return (await (await postFile(name, args, body)).json()) as Answer<Name>;
+}
+
+export function postFile(name: string, args: object, body: Blob | string, signal: AbortSignal | null = null): Promise<Response> {
   const path = `/admin/v1/${name}?arguments=${encodeURIComponent(JSON.stringify(args))}`;
-  const response = await exchange((headers) => {
+  return exchange((headers) => {
     headers.set('content-type', 'application/octet-stream');
-    return fetch(path, { method: 'POST', headers, body });
+    return fetch(path, { method: 'POST', headers, body, signal });
   }).catch(throwReworded);
-  return (await response.json()) as Answer<Name>;
 }
 
 /** Returns a test of whether the operator may call an endpoint. */

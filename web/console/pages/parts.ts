@@ -6,6 +6,7 @@ import { Dialog, FormDialog, showDialog } from '../../common/dialog.ts';
 import { CheckField, SelectField, TextArea, TextField } from '../../common/form.ts';
 import { Link } from '../../common/router.ts';
 import { toast } from '../../common/toast.ts';
+import { call } from './endpoints.ts';
 
 /** Returns the path of a page, or of one item on it. */
 export const pathOf = (page: string, item?: string): string =>
@@ -22,6 +23,19 @@ export const twoLines = (first: ComponentChildren, second: ComponentChildren): V
 
 /** Splits a typed list at commas and white space. */
 export const wordsOf = (text: string): string[] => text.split(/[\s,]+/).filter((word) => word !== '');
+
+/** Returns the addresses of a typed list, a pasted To field or spreadsheet rows. With `list`, also domains and networks. */
+export async function pastedAddresses(text: string, list?: 'block' | 'allow'): Promise<string[]> {
+  return text.trim() === '' ? [] : (await call('pasted-list', { text, list })).addresses;
+}
+
+/** For a field that also takes patterns: reads only the lines that have the form `Name <address>`. */
+export async function withoutNames(text: string): Promise<string> {
+  const hasName = (line: string): boolean => /<[^<>@]+@[^<>]+>/.test(line);
+  const lines = text.split('\n');
+  const addresses = await pastedAddresses(lines.filter(hasName).join('\n'));
+  return [...lines.filter((line) => !hasName(line)), ...addresses].join('\n');
+}
 
 export const orNull = (text: string): string | null => (text.trim() === '' ? null : text.trim());
 

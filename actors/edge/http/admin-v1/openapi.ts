@@ -54,7 +54,7 @@ export function describeAdminApi(rows: readonly AdminRow[]): object {
 function operationOf({ name, summary, permission, transfer, schema }: AdminRow): object {
   const { $schema: _dialect, ...args } = schema.toJSONSchema({ io: 'input', unrepresentable: 'any' });
   const request =
-    transfer === 'upload'
+    transfer === 'upload' || transfer === 'convert'
       ? {
           parameters: [{ name: 'arguments', in: 'query', required: true, content: json(args) }],
           requestBody: { required: true, content: bytes },
@@ -71,7 +71,7 @@ function operationOf({ name, summary, permission, transfer, schema }: AdminRow):
     'x-permission': permission,
     ...request,
     responses: {
-      200: { description: 'The result', content: transfer === 'download' ? bytes : json({}) },
+      200: { description: 'The result', content: transfer === 'download' || transfer === 'convert' ? bytes : json({}) },
       ...Object.fromEntries(errors),
     },
   };

@@ -79,6 +79,7 @@ function namedRequests(domain: string, address: string): Request[] {
     ...['block', 'allow'].flatMap((list): Request[] => [
       [`${list}-add`, { domain, entries: [{ sender: 'outside.test' }] }],
       [`${list}-list`, { domain }],
+      [`${list}-import-preview`, { domain }],
       [`${list}-check-file`, { domain }],
       [`${list}-remove`, { domain, entries: [{ sender: 'outside.test' }] }],
     ]),
@@ -92,6 +93,9 @@ function namedRequests(domain: string, address: string): Request[] {
     ['group-create', { address: extra, members: [address] }],
     ['group-set', { address: extra, addOwners: [address] }],
     ['group-change-members', { address: extra, add: [`@${domain}`] }],
+    ['group-import-preview', { address: extra }],
+    ['account-import-preview', { domain }],
+    ['suppression-import-preview', { sender: address }],
     ['group-import-csv', { address: extra, text: address }],
     ['group-list', { domain, member: address }],
     ...['show', 'members', 'export', 'import', 'remove'].map((verb): Request => [`group-${verb}`, { address: extra }]),
@@ -262,6 +266,8 @@ void describe('a domain admin', () => {
       assert.notEqual((await clean(name, args)).error?.code, 'notAllowed', name);
     }
     assert.match((await clean('account-invite', { address: own.user })).error?.text ?? '', /mail\.read/);
+    assert.match((await clean('account-invite-many', { addresses: [own.user] })).error?.text ?? '', /mail\.read/);
+    assert.deepEqual((await clean('pasted-list', { text: own.user })).answer, { addresses: [own.user] });
     // The error for an alias lists its targets.
     const reader = { ...caller, permissions: ['mail.read' as const] };
     const { error } = await world.outcome(reader, 'mailbox-summary', { address: 'team@alpha.example' });

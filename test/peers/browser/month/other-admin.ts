@@ -22,6 +22,8 @@ interface Attempt {
 const firstDomain = /(?<!mail\.)example\.org|\[another domain\]/;
 
 function isHarmless({ endpoint, writes, status, answer }: Attempt, selecting: readonly string[]): boolean {
+  // It returns only the caller's own text.
+  if (endpoint === 'pasted-list') return true;
   if (status === 403) return answer.includes('"notAllowed"');
   // The arguments are invalid for any caller.
   if (status === 400) return answer.includes('"badArguments"');

@@ -12,6 +12,7 @@ import { useLoad } from '../../../common/use-load.ts';
 import { useWhoami } from '../../whoami.ts';
 import { type Answer, call, type useMay } from '../endpoints.ts';
 import { addGroup } from '../groups/group-dialogs.ts';
+import { importAccounts } from '../import/kinds.ts';
 import { sourceBadge } from '../managed.ts';
 import { itemLink, pathOf, rowButton, twoLines } from '../parts.ts';
 import { accountBadges, stateBadge, storageText } from './account-cells.ts';
@@ -84,6 +85,7 @@ function AccountList(): VNode<any> {
     addToGroups: may('group-list') && may('group-change-members'),
   };
   const actions = [
+    may('account-import') && h(Button, { onClick: () => importAccounts(allowed.invite).then(load.reload) }, 'Import file'),
     may('address-add') && h(Button, { onClick: () => addAlias().then(showAdded) }, 'Add alias'),
     may('account-add') &&
       h(Button, { kind: 'primary', onClick: () => addAccount(allowed).then(showAdded) }, 'Add account'),

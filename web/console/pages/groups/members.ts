@@ -1,28 +1,25 @@
 /** The members of a group: search, paging, pasted addresses, and CSV files. */
-import { type ComponentChildren, h, type VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
-import { FormDialog, showDialog } from '../../../common/dialog.ts';
-import { CheckField, SearchField } from '../../../common/form.ts';
-import { formatCount, formatNumber, Time } from '../../../common/format.ts';
-import { Badge, Card, Facts } from '../../../common/layout.ts';
+import { SearchField } from '../../../common/form.ts';
+import { formatCount, Time } from '../../../common/format.ts';
+import { Badge, Card } from '../../../common/layout.ts';
 import { useQuery } from '../../../common/router.ts';
-import { Empty, loaded, Notice } from '../../../common/states.ts';
+import { Empty, loaded } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
 import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
+import { importMembers } from '../import/kinds.ts';
 import { isManaged } from '../managed.ts';
-import { askForm, fileField, itemLink, rowButton, saveFile, toastNotes, twoLines } from '../parts.ts';
+import { askForm, itemLink, pastedAddresses, rowButton, saveFile, toastNotes, twoLines } from '../parts.ts';
 import type { Group } from './group-dialogs.ts';
-import { pastedAddresses, textOfFile } from './member-text.ts';
 
 type Member = Answer<'group-members'>['members'][number];
 
 const pageMembers = 50;
 /** The server's limit for one change. */
 const membersAtOnce = 500;
-const problemsShownMax = 10;
 
 const kinds: Readonly<Record<Member['type'], string>> = {
   account: 'Account',
@@ -92,7 +89,7 @@ export function Members({ group, reload }: { readonly group: Group; readonly rel
   const actions = [
     may('group-export') && h(Button, { isSmall: true, onClick: () => exportMembers(group) }, 'Export CSV'),
     isLocal &&
-      may('group-import-csv') &&
+      may('group-import') &&
       h(Button, { isSmall: true, onClick: () => importMembers(address).then(reload) }, 'Import CSV'),
     isLocal &&
       mayChange &&
@@ -126,7 +123,7 @@ const addMembers = (address: string) =>
       },
     },
     async submit({ pasted }) {
-      const addresses = pastedAddresses(pasted);
+      const addresses = await pastedAddresses(pasted);
       if (addresses.length > membersAtOnce)
         throw new Error(`Add at most ${membersAtOnce} at a time, or use Import CSV.`);
       const changed = await call('group-change-members', { address, add: addresses });
@@ -147,59 +144,4 @@ async function exportMembers({ address, memberCount }: Group): Promise<void> {
   if (parts[0]?.startsWith('\ufeff') !== true) parts.unshift('\ufeff');
   saveFile(`${address}.csv`, new Blob(parts, { type: 'text/csv' }));
   toast(`Exported ${formatCount(memberCount, 'member')}.`);
-}
-
-const importMembers = (address: string): Promise<void> =>
-  showDialog((close) => h(ImportDialog, { address, onClose: () => close() }));
-
-/** Shows what the file would change as soon as it is chosen. */
-function ImportDialog({ address, onClose }: { readonly address: string; readonly onClose: () => void }): VNode<any> {
-  const [file, setFile] = useState<File | undefined>(undefined);
-  const [replace, setReplace] = useState(false);
-  const send = async (chosen: File, dryRun: boolean): Promise<Answer<'group-import-csv'>> =>
-    call('group-import-csv', {
-      address,
-      text: textOfFile(new Uint8Array(await chosen.arrayBuffer())),
-      replace,
-      dryRun,
-    });
-  const preview = useLoad(async () => (file === undefined ? null : await send(file, true)), [file, replace]);
-  const onSubmit = async (): Promise<void> => {
-    if (file === undefined || preview.isLoading) throw new Error('Choose a file, and wait for its preview.');
-    const { added, removed, problems } = await send(file, false);
-    const skipped = problems.length > 0 ? ` Skipped ${formatCount(problems.length, 'line')}.` : '';
-    toast(
-      `Added ${formatCount(added, 'member')}${removed > 0 ? `, and removed ${formatNumber(removed)}` : ''}.${skipped}`,
-    );
-  };
-  return h(
-    FormDialog,
-    { title: `Import members of ${address}`, submitLabel: 'Import members', isDanger: replace, onSubmit, onClose },
-    fileField('CSV file', 'One member in each row, with an address and an optional name.', setFile, {
-      accept: '.csv,.tsv,.txt',
-    }),
-    h(CheckField, { label: 'Remove members that are not in the file', value: replace, onChange: setReplace }),
-    file && loaded({ ...preview, value: preview.isLoading || preview.error ? undefined : preview.value }, previewOf),
-  );
-}
-
-function previewOf(plan: Answer<'group-import-csv'> | null): ComponentChildren {
-  if (plan === null) return null;
-  const { added, unchanged, removed, problems, notes } = plan;
-  const facts = [
-    ['To add', formatNumber(added)],
-    ['Already members', formatNumber(unchanged)],
-    ['To remove', formatNumber(removed)],
-  ] as const;
-  return [
-    h(Facts, { facts }),
-    notes.length > 0 && h(Notice, null, notes.join(' ')),
-    problems.length > 0 &&
-      h(
-        Notice,
-        { tone: 'warning' },
-        h('strong', null, `${formatCount(problems.length, 'line')} cannot be imported.`),
-        problems.slice(0, problemsShownMax).map(({ line, problem }) => h('p', null, `Line ${line}: ${problem}`)),
-      ),
-  ];
 }

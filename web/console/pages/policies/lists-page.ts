@@ -1,23 +1,20 @@
 /** The block and allow lists of the server and of the domains. */
-import { type ComponentChildren, h, type VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
-import { FormDialog, showDialog } from '../../../common/dialog.ts';
 import { SearchField } from '../../../common/form.ts';
 import { formatCount, formatNumber, Time } from '../../../common/format.ts';
 import { Card, Page, Tabs } from '../../../common/layout.ts';
 import { useQuery } from '../../../common/router.ts';
-import { Empty, loaded, Notice } from '../../../common/states.ts';
+import { Empty, loaded } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
 import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
-import { type Answer, type Args, call, upload, useMay } from '../endpoints.ts';
-import { textOfFile } from '../groups/member-text.ts';
-import { askForm, fileField, muted, rowButton, twoLines, wordsOf } from '../parts.ts';
+import { type Answer, type Args, call, useMay } from '../endpoints.ts';
+import { importSenders } from '../import/kinds.ts';
+import { askForm, muted, pastedAddresses, rowButton, twoLines } from '../parts.ts';
 import { scopeName, useScope } from './scope.ts';
 
 type Entry = Answer<'block-list'>['entries'][number];
-type CheckedFile = Answer<'block-check-file'>;
 
 interface Target {
   readonly list: 'block' | 'allow';
@@ -25,9 +22,8 @@ interface Target {
 }
 
 const pageEntries = 50;
-/** Keeps each turn short, so that an import does not delay mail. */
+/** Keeps each turn short, so that a long list does not delay mail. */
 const entriesPerCall = 250;
-const problemsShownMax = 10;
 
 const tabs = [
   { value: 'block', label: 'Blocked' },
@@ -69,7 +65,6 @@ const ownerOf = (domain: string | null): { domain?: string } => (domain === null
 async function store(
   { list, domain }: Target,
   entries: Args<'block-add'>['entries'],
-  onStored?: (count: number) => void,
 ): Promise<void> {
   let added = 0;
   let warning: string | null = null;
@@ -78,7 +73,6 @@ async function store(
     const answer = await call(`${list}-add`, { ...ownerOf(domain), entries: batch });
     added += answer.added;
     ({ warning } = answer);
-    onStored?.(at + batch.length);
   }
   const existed = entries.length - added;
   toast(
@@ -86,10 +80,6 @@ async function store(
   );
   if (warning !== null) toast(warning, { tone: 'bad' });
 }
-
-/** A pasted From field has a name before the address. */
-const withoutNames = (text: string): string =>
-  text.replace(/(?:"[^"\n]*" *|(?<=^|[,;])[^<>@,;.\n]*)<([^<>]*)>|;/gm, ' $1 ');
 
 const add = (target: Target) =>
   askForm({
@@ -109,74 +99,20 @@ const add = (target: Target) =>
       note: { label: 'Note', hint: 'Optional. The sender never sees it.', input: { maxLength: 200 } },
       expiry: { label: 'Expires', options: expiries },
     },
-    submit({ senders, network, note, expiry }) {
+    async submit({ senders, network, note, expiry }) {
       const details = {
         note,
         ...(network.trim() !== '' && { network: network.trim() }),
         ...(expiry !== '' && { expiresInMs: Number(expiry) }),
       };
-      const names = wordsOf(withoutNames(senders));
+      const names = await pastedAddresses(senders, target.list);
       if (names.length === 0) throw new Error('Enter at least one sender.');
-      return store(
+      await store(
         target,
         names.map((sender) => ({ sender, ...details })),
       );
     },
   });
-
-function previewOf({ entries, problems, notes }: CheckedFile): ComponentChildren {
-  const first = entries
-    .slice(0, 3)
-    .map(({ sender }) => sender)
-    .join(', ');
-  return [
-    h(
-      Notice,
-      null,
-      h('strong', null, `${formatCount(entries.length, 'entry', 'entries')} can be imported.`),
-      first && h('p', null, `${first}${entries.length > 3 ? ', …' : ''}`),
-      notes.map((note) => h('p', null, note)),
-    ),
-    problems.length > 0 &&
-      h(
-        Notice,
-        { tone: 'warning' },
-        h('strong', null, `${formatCount(problems.length, 'line')} will be skipped.`),
-        problems.slice(0, problemsShownMax).map(({ line, problem }) => h('p', null, `Line ${line}: ${problem}`)),
-      ),
-  ];
-}
-
-/** Shows what the file has as soon as it is chosen. */
-function ImportDialog({ onClose, ...target }: Target & { readonly onClose: () => void }): VNode<any> {
-  const { list, domain } = target;
-  const [file, setFile] = useState<File | undefined>(undefined);
-  const [stored, setStored] = useState(0);
-  const check = async (chosen: File): Promise<CheckedFile> =>
-    await upload(`${list}-check-file`, ownerOf(domain), textOfFile(new Uint8Array(await chosen.arrayBuffer())));
-  const preview = useLoad(async () => file && { file, checked: await check(file) }, [file]);
-  const checked = preview.value?.file === file ? preview.value?.checked : undefined;
-  const onSubmit = async (): Promise<void> => {
-    if (checked === undefined) throw new Error('Choose a file, and wait for its preview.');
-    if (checked.entries.length === 0) throw new Error('The file has no entries for this list.');
-    await store(target, checked.entries, setStored);
-  };
-  return h(
-    FormDialog,
-    { title: `Import into the ${list} list of ${scopeName(domain)}`, submitLabel: 'Import entries', onSubmit, onClose },
-    fileField(
-      'List file',
-      'One sender per line as Outlook exports it, a CSV file, or a Postfix access table.',
-      (chosen) => {
-        setFile(chosen);
-        setStored(0);
-      },
-    ),
-    file && loaded({ ...preview, value: checked }, previewOf),
-    stored > 0 &&
-      h('p', { role: 'status' }, `Stored ${formatNumber(stored)} so far. An import can be repeated safely.`),
-  );
-}
 
 export function ListsPage(): VNode<any> {
   const may = useMay();
@@ -214,8 +150,6 @@ export function ListsPage(): VNode<any> {
     kind: 'actions',
     cell: (entry) => rowButton('Remove', entry.sender, () => remove(entry)),
   };
-  const importFile = (): Promise<void> =>
-    showDialog((close) => h(ImportDialog, { list, domain, onClose: () => close() }));
   const empty = h(Empty, { title: search === '' ? `No ${list}ed senders` : 'No entry matches', icon: 'shield' });
   return h(
     Page,
@@ -223,7 +157,7 @@ export function ListsPage(): VNode<any> {
       title: 'Block and allow',
       description: wording[list].effect,
       actions: mayChange && [
-        h(Button, { onClick: () => importFile().finally(load.reload) }, 'Import file'),
+        h(Button, { onClick: () => importSenders(list, domain).finally(load.reload) }, 'Import file'),
         h(Button, { kind: 'primary', onClick: () => add({ list, domain }).finally(load.reload) }, 'Add senders'),
       ],
     },

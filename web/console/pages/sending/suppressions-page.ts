@@ -12,7 +12,8 @@ import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { useWhoami } from '../../whoami.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
-import { askForm, itemLink, muted, pathOf, rowButton, wordsOf } from '../parts.ts';
+import { importSuppressions } from '../import/kinds.ts';
+import { askForm, itemLink, muted, pastedAddresses, pathOf, rowButton } from '../parts.ts';
 
 type Entry = Answer<'suppression-list'>['entries'][number];
 type Reason = Entry['reason'];
@@ -48,7 +49,7 @@ function addAddresses(sender: string, isLimited: boolean): Promise<string | null
     async submit({ addresses, reason, note, ...values }) {
       const list = values.sender.trim() || globalList;
       const shared = { reason: reason as Reason, ...(note.trim() !== '' && { note: note.trim() }) };
-      const entries = wordsOf(addresses).map((address) => ({ address, ...shared }));
+      const entries = (await pastedAddresses(addresses)).map((address) => ({ address, ...shared }));
       // The refusal of the server does not say which of the addresses is wrong.
       const bad = entries.find(({ address }) => !/^[^@]+@[^@]+$/.test(address));
       if (bad !== undefined) throw new Error(`"${bad.address}" is not a mail address. Correct or delete it.`);
@@ -172,7 +173,7 @@ export function SuppressionsPage(): VNode<any> {
     {
       title: 'Suppressions',
       description: 'Addresses that get no API or bulk mail, from one sender or from all.',
-      actions: may('suppression-add') && h(Button, { kind: 'primary', onClick: add }, 'Add addresses'),
+      actions: may('suppression-add') && [h(Button, { onClick: () => importSuppressions(sender, reasons).then(() => onSearch(search)) }, 'Import file'), h(Button, { kind: 'primary', onClick: add }, 'Add addresses')],
     },
     h(Card, null, h(SearchForm, { search, isLimited, onSearch })),
     h(

@@ -1,0 +1,88 @@
+/** The preview of an import of accounts. No text that it shows has a password, even if a row has slipped by a column. */
+import { refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { formatBytes } from '../../../runtime/cli/units.ts';
+import { parseAddress, parseDomain } from '../../mail/address.ts';
+import { importRefusal } from '../account/account-admin.ts';
+import { addressesAtOnceMax } from '../account/address-scan.ts';
+import { openAccounts } from '../account/import/csv-file.ts';
+import type { ImportedAccount } from '../account/import/entry.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { domainsOf, targetOf } from '../directory.ts';
+import type { RowResult, TableFile } from '../table/shapes.ts';
+import { facts, type FileArgs, preview, problem, refusalText, type Verdict } from './preview.ts';
+
+interface AccountArgs extends FileArgs {
+  readonly domain?: string | undefined;
+  readonly defaultScheme?: string | undefined;
+}
+
+export async function previewAccounts(context: AdminContext, args: AccountArgs, bytes: Uint8Array) {
+  const domains = new Set(await domainsOf(context, null));
+  const options = {
+    choices: args.choices,
+    domain: args.domain === undefined ? null : parseDomain(args.domain),
+    defaultScheme: args.defaultScheme ?? null,
+    nowMs: context.clock.nowMs(),
+  };
+  return preview<ImportedAccount>(context, args, bytes, {
+    open(lines) {
+      const file = openAccounts(lines, options);
+      return { ...file, rows: withoutPasswords(file) };
+    },
+    judge: (entries) =>
+      mapBounded(entries, addressesAtOnceMax, (entry) =>
+        judge(context, domains, entry).catch((error: unknown) => problem(ifAddress(entry.address), refusalText(error))),
+      ),
+    createsOnly: true,
+    notes: new Set(),
+  });
+}
+
+const ifAddress = (text: string): string => (/^[^\s@:,;|]{1,64}@[a-z\d.-]{1,250}\.[a-z]{2,}$/i.test(text) ? text : '');
+
+function* withoutPasswords({ columns, meanings, rows }: TableFile<ImportedAccount>): Generator<RowResult<ImportedAccount>> {
+  const exposed = columns.find(({ header, meaning }) => /passw|kennwort/i.test(header) && /name|address|user|domain/i.test(meaning));
+  if (exposed !== undefined)
+    throw refused('badFile', { problem: `The column "${exposed.header}" seems to have passwords.`, fix: 'import it as the password, or leave it out.' });
+
+  const names = new Set([...columns.map(({ header }) => header), ...meanings.map(({ name }) => name)]);
+  // A value can itself contain quotes, so all from the first quote to the last goes.
+  const hidden = (text: string): string =>
+    text.replace(/"(.*)"/s, (quoted, inner: string) => {
+      const column = / in the column "([^"]*)$/.exec(inner);
+      if (names.has(inner)) return quoted;
+      return column !== null && names.has(column[1]!) ? `"…"${column[0]}"` : '"…"';
+    });
+  for (const row of rows) {
+    if ('entry' in row) yield row;
+    else if ('skipped' in row) yield { ...row, text: ifAddress(row.text) };
+    else yield { ...row, text: ifAddress(row.text), problem: row.problem.replace(/^.*(?= Fix: )|^.*$/s, hidden) };
+  }
+}
+
+async function judge(context: AdminContext, domains: ReadonlySet<string>, given: ImportedAccount): Promise<Verdict> {
+  const parsed = parseAddress(given.address);
+  const address = parsed.normalised;
+  // Before any lookup, so that the answer reveals nothing about another operator's domain.
+  if (!domains.has(parsed.domain)) return problem(ifAddress(address), 'Its domain is not one of those on your Domains page.');
+  if (given.passwordHash !== null) context.checkPasswordHash(given.passwordHash);
+
+  const entry = { ...given, address };
+  const target = await targetOf(context, parsed);
+  if (target === null) return { action: 'add', address, detail: detailOf(entry), entry };
+  if (target.type !== 'mailbox' || !target.primary)
+    return problem(address, `This is already the address of ${target.type === 'group' ? 'a group' : 'an alias'}.`);
+
+  const managed = await importRefusal(context, address);
+  if (managed !== null) return problem(address, managed.text);
+  return { action: 'keep', address, detail: 'It keeps its password, name and quota.', entry };
+}
+
+const detailOf = ({ displayName, password, passwordHash, quotaBytes, enabled }: ImportedAccount): string =>
+  facts(
+    displayName,
+    (password ?? passwordHash) === null ? 'No password' : 'Password from the file',
+    quotaBytes !== undefined && (quotaBytes === 0 ? 'No quota' : `Quota ${formatBytes(quotaBytes)}`),
+    enabled === false && 'Disabled',
+  );

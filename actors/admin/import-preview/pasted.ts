@@ -1,0 +1,34 @@
+/** Reads the addresses that an operator pastes into a field. The field has no preview, so text that means more is refused. */
+import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import type { ListName } from '../../inbound/sender-lists/protocol.ts';
+import { openMembers } from '../group/member-file.ts';
+import { openSenders } from '../sender-lists/list-file.ts';
+import type { TableFile } from '../table/shapes.ts';
+import { withoutCommands } from './preview.ts';
+
+const badText = (problem: string, fix = 'correct or delete it.'): OperationError => refused('badAddress', { problem, fix });
+
+/** @throws {OperationError} `badAddress` */
+export function pastedAddresses(text: string, list?: ListName): string[] {
+  const lines = text.split(/\r{0,2}\n|\r/);
+  if (list !== undefined) return valuesOf(openSenders(lines, { choices: {}, list, owner: {} }), ({ entry }) => entry.sender);
+
+  return valuesOf(openMembers(lines, { choices: {} }), ({ address, status }) => {
+    if (!/^.*@[^@\s]+$/.test(address)) throw badText(`"${address}" is not a mail address.`);
+    if (status !== 'active') throw badText(`${address} is marked as ${status}.`);
+    return address;
+  });
+}
+
+function valuesOf<Entry>({ columns, rows }: TableFile<Entry>, valueOf: (entry: Entry) => string): string[] {
+  const further = columns.find(({ header, meaning }) => header !== '' && !/^(?:address|sender)$|name$/i.test(meaning));
+  if (further !== undefined)
+    throw badText(`This field cannot use the column "${further.header}".`, 'paste only the addresses, or import the table.');
+
+  const values = new Set<string>();
+  for (const row of rows) {
+    if ('entry' in row) values.add(valueOf(row.entry));
+    else throw refused('badAddress', `Line ${row.line}: ${withoutCommands('problem' in row ? row.problem : row.skipped)}`);
+  }
+  return [...values];
+}
