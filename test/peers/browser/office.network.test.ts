@@ -166,10 +166,11 @@ async function importMembers(world: World): Promise<void> {
   const rows = Array.from({ length: 60 }, (_, index) => `Zoë ${index};reader${index}@far.example\r\n`);
   const buffer = Buffer.from(`Name;E-mail\r\n${rows.join('')}`, 'latin1');
   await button(page, 'Import CSV').click();
-  await page.getByLabel('CSV file').setInputFiles({ name: 'members.csv', mimeType: 'text/csv', buffer });
-  await shows(page.getByRole('dialog').locator('dd'), /^60$/);
+  await page.getByLabel('File', { exact: true }).setInputFiles({ name: 'members.csv', mimeType: 'text/csv', buffer });
+  await shows(page, 'To add: 60');
   await checkPage(tab, 'group-import');
   await submit(page, 'Import members');
+  await submit(page, 'Done');
   await counts(rowsOf(page, 'Members'), 50);
   await button(page, 'Next').click();
   await counts(rowsOf(page, 'Members'), 12);

@@ -164,15 +164,16 @@ async function useLists(world: World): Promise<void> {
   await shows(rows, 'in 30 days');
   await checkPage(tab, 'lists');
   await button(page, 'Import file').click();
-  await field(page, 'List file').setInputFiles(fileOf('list.xlsx', Buffer.from('PK\x03\x04\0\0')));
-  await isRefused(world, /not plain text/);
+  await field(page, 'File').setInputFiles(fileOf('list.xlsx', Buffer.from('PK\x03\x04\0\0')));
+  await shows(page.getByRole('alert'), /not plain text/);
   const lines = Array.from({ length: 60 }, (_, at) => `s${at}@bulk.example;Müller`);
   const text = ['\ufeffSender;Note', ...lines, `${markup};`].join('\r\n');
-  await field(page, 'List file').setInputFiles(fileOf('list.csv', Buffer.from(text, 'utf16le')));
-  await shows(page, '60 entries can be imported');
-  await shows(page, 'Line 62:');
+  await field(page, 'File').setInputFiles(fileOf('list.csv', Buffer.from(text, 'utf16le')));
+  await shows(page, 'To add: 60');
+  await shows(rowsOf(page, 'Rows').first(), /^62$/);
   await checkPage(tab, 'lists-import');
   await submit(page, 'Import entries');
+  await submit(page, 'Done');
   await counts(rows, 50);
   await shows(rows, 'Müller');
   // The toasts would cover the pager.
@@ -328,9 +329,10 @@ async function useAsDomainAdmin(world: World): Promise<void> {
   await open(page, 'Block and allow');
   await shows(page, 'No blocked senders');
   await button(page, 'Import file').click();
-  await field(page, 'List file').setInputFiles(fileOf('access', Buffer.from('bad.example REJECT\ngood.example OK\n')));
-  await shows(page, 'Left out: 1 line for the allow list');
+  await field(page, 'File').setInputFiles(fileOf('access', Buffer.from('bad.example REJECT\ngood.example OK\n')));
+  await shows(rowsOf(page, 'Rows').filter({ hasText: 'Leave out' }), 'allow list');
   await submit(page, 'Import entries');
+  await submit(page, 'Done');
   await shows(rowsOf(page, 'Senders'), 'example.org');
   await addTrashPolicy(world);
   await submit(page, 'Continue');

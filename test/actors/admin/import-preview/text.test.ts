@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { pastedAddresses, textOfFile } from '../../../web/console/pages/groups/member-text.ts';
+import { pastedAddresses } from '../../../../actors/admin/import-preview/pasted.ts';
+import { encodingOf, uploadedLines } from '../../../../actors/admin/import-preview/uploaded-lines.ts';
 
 void test('pasted addresses are found in any mix of forms and separators', () => {
   const forms = [
@@ -40,5 +41,18 @@ void test('a file is read in each encoding that a spreadsheet saves', () => {
     wide,
     Buffer.from(wide).swap16(),
   ])
-    assert.equal(textOfFile(bytes), 'Zoë');
+    assert.deepEqual([...uploadedLines(bytes, encodingOf(bytes) ?? 'windows-1252')], ['Zoë']);
+});
+
+void test('the end of a piece changes no line', () => {
+  const property = fc.property(fc.nat(12), fc.array(fc.constantFrom('\r', '\n', 'a', 'ë', '😀')), (gap, tail) => {
+    const text = 'x'.repeat(32 * 1024 - gap) + tail.join('');
+    assert.deepEqual([...uploadedLines(Buffer.from(text), 'utf-8')], text.split(/\r{0,2}\n|\r/));
+  });
+  fc.assert(property, { seed: 1, numRuns: 500 });
+});
+
+void test('a field refuses a table that means more than its addresses', () => {
+  assert.throws(() => pastedAddresses('address,status\nann@example.org,unsubscribed'), /"status"/);
+  assert.throws(() => pastedAddresses('good.example OK', 'block'), /allow/);
 });
