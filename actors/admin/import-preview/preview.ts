@@ -78,7 +78,7 @@ export const problem = (address: string, detail: string): Verdict => ({ action: 
 /** Joins the facts of a row that apply. */
 export const facts = (...parts: readonly (string | false | undefined)[]): string => parts.filter(Boolean).join(' · ');
 
-const digest = (text: string): string => hash('shake128', text, { outputEncoding: 'latin1', outputLength: 8 });
+const digest = (text: string): string => hash('shake128', text, { outputEncoding: 'binary', outputLength: 8 });
 const jsonLine = (value: readonly PlannedRow[] | PreviewSummary): Uint8Array => Buffer.from(`${JSON.stringify(value)}\n`);
 
 export async function* preview<Entry>(
