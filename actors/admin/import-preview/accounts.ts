@@ -28,7 +28,10 @@ export async function previewAccounts(context: AdminContext, args: AccountArgs, 
   return preview<ImportedAccount>(context, args, bytes, {
     open(lines) {
       const file = openAccounts(lines, options);
-      return { ...file, rows: withoutPasswords(file) };
+      return {
+        ...file,
+        // A late row can show that a column needs a choice.
+        get columns() { return file.columns; }, rows: withoutPasswords(file) };
     },
     judge: (entries) =>
       mapBounded(entries, addressesAtOnceMax, (entry) =>
@@ -49,15 +52,11 @@ function* withoutPasswords({ columns, meanings, rows }: TableFile<ImportedAccoun
   const names = new Set([...columns.map(({ header }) => header), ...meanings.map(({ name }) => name)]);
   // A value can itself contain quotes, so all from the first quote to the last goes.
   const hidden = (text: string): string =>
-    text.replace(/"(.*)"/s, (quoted, inner: string) => {
-      const column = / in the column "([^"]*)$/.exec(inner);
-      if (names.has(inner)) return quoted;
-      return column !== null && names.has(column[1]!) ? `"…"${column[0]}"` : '"…"';
-    });
+    text.replace(/"(.*)"/s, (quoted, inner: string) => (names.has(inner) ? quoted : '"…"'));
   for (const row of rows) {
     if ('entry' in row) yield row;
     else if ('skipped' in row) yield { ...row, text: ifAddress(row.text) };
-    else yield { ...row, text: ifAddress(row.text), problem: row.problem.replace(/^.*(?= Fix: )|^.*$/s, hidden) };
+    else yield { ...row, text: ifAddress(row.text), problem: row.problem.replace(/^.*(?=; write )|^.*$/s, hidden) };
   }
 }
 

@@ -20,7 +20,7 @@ export async function previewMembers(context: AdminContext, args: MemberArgs, by
   const notes = new Set<string>();
 
   return preview<MemberEntry>(context, args, bytes, {
-    open: (lines) => openMembers(lines, { choices: args.choices, group: group.address }),
+    open: (lines) => openMembers(lines, { choices: args.choices, group: group.address, nowMs: context.clock.nowMs() }),
     async judge(entries) {
       const add = entries.map(({ address, name, status }) => ({ address, name, status }));
       const { results } = await call(groupImport, { address: group.address, add, dryRun: true });

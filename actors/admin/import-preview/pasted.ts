@@ -11,9 +11,9 @@ const badText = (problem: string, fix = 'correct or delete it.'): OperationError
 /** @throws {OperationError} `badAddress` */
 export function pastedAddresses(text: string, list?: ListName): string[] {
   const lines = text.split(/\r{0,2}\n|\r/);
-  if (list !== undefined) return valuesOf(openSenders(lines, { choices: {}, list, owner: {} }), ({ entry }) => entry.sender);
+  if (list !== undefined) return valuesOf(openSenders(lines, { list, owner: {} }), ({ entry }) => entry.sender);
 
-  return valuesOf(openMembers(lines, { choices: {} }), ({ address, status }) => {
+  return valuesOf(openMembers(lines, { group: '' }), ({ address, status }) => {
     if (!/^.*@[^@\s]+$/.test(address)) throw badText(`"${address}" is not a mail address.`);
     if (status !== 'active') throw badText(`${address} is marked as ${status}.`);
     return address;

@@ -37,7 +37,7 @@ export async function previewSenders(context: AdminContext, args: SenderArgs, by
   const notes = new Set<string>();
 
   return preview<SenderRow>(context, args, bytes, {
-    open: (lines) => openSenders(lines, { choices, list, owner: { domain: own } }),
+    open: (lines) => openSenders(lines, { choices, list, nowMs, owner: { domain: own } }),
     async judge(rows) {
       const usable = rows.filter((row) => scopes.has(scopeOf(row)) && !isExpired(row.entry));
       for (const [scope, share] of Map.groupBy(usable, scopeOf)) {

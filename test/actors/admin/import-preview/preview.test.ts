@@ -98,15 +98,15 @@ void test('--invite has a link for each new person, and replaces one only on req
   await call('account-import', { accounts: [{ address: 'app@a.example' }] });
   await call('token-create', { address: 'app@a.example', scope: 'all', label: '', expiresInMs: null });
   const rows = ['=1+1;ida@a.example;1', ';off@a.example;0', ';old@a.example;1', ';desk@a.example;1', ';app@a.example;1'];
-  const run = (flag: string) => world.admin.run(['account', 'import', '-', flag], { stdin: ['Name;Email;Enabled', ...rows].join('\n') });
+  const run = (flag: string) => world.admin.cli(['account', 'import', '-', flag], ['Name;Email;Enabled', ...rows].join('\n'));
   const onlyIda = /^address,name,link,expires\nida@a\.example,'=1\+1,\S*#invite=.*\n$/;
 
   const first = await run('--invite');
-  assert.match(first.out, onlyIda);
+  assert.match(first.text, onlyIda);
   const second = await run('--invite');
-  assert.equal(second.out, 'address,name,link,expires\n');
+  assert.equal(second.text, 'address,name,link,expires\n');
   assert.match(second.err, /Invited earlier: 1/);
-  assert.match((await run('--reinvite')).out, onlyIda);
+  assert.match((await run('--reinvite')).text, onlyIda);
 
   const uses = ['ida', 'old', 'desk', 'app'].map(async (name) => (await call('account-show', { address: `${name}@a.example` })).use);
   assert.deepEqual(await Promise.all(uses), ['invited', 'signsIn', 'shared', 'noPassword']);

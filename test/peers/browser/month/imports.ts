@@ -18,10 +18,10 @@ async function importStaff(office: Office): Promise<void> {
   const password = 'a-long-secret';
   await open(page, 'Accounts');
   await button(page, 'Import file').click();
-  await chooseFile(page, ['Called;Email;Password', 'Zoë Berg;staff1@example.org;', `${markup};staff2@example.org;${password}`, `Boss;${boss};`, 'Typo;staff3@exmaple.org;']);
-  await shows(page.getByRole('alert'), 'Called');
+  await chooseFile(page, ['Nmae;Email;Password', 'Zoë Berg;staff1@example.org;', `${markup};staff2@example.org;${password}`, `Boss;${boss};`, 'Typo;staff3@exmaple.org;']);
+  await shows(page.getByRole('alert'), 'Nmae');
   await check(office, 'import columns');
-  await page.getByLabel('Column "Called"').selectOption('name');
+  await page.getByLabel('Column "Nmae"').selectOption('name');
   await shows(rowsOf(page, 'Rows').first(), 'staff3@exmaple.org');
   await shows(page, markup);
   await check(office, 'import preview');
