@@ -71,6 +71,7 @@ export const clickPaths: Readonly<Record<string, string>> = {
   settings: 'Settings',
   'shared remove $1': 'Accounts > $1 > Remove',
   status: 'Overview',
+  'suppression remove $1 --sender $2': 'Suppressions > Remove',
   'trace $1': 'Where is my mail?',
 };
 

@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import { requiresTool } from '../../../drill/harness/tools.ts';
 import { isLongRun } from '../../support/long-run.ts';
 import { enterOwnNetwork } from '../own-network.ts';
+import { importTasks } from './month/imports.ts';
 import { mailFlowTasks } from './month/mail-flow.ts';
 import { heldMailTasks } from './month/held-mail.ts';
 import { colleagueTasks } from './month/colleagues.ts';
@@ -27,6 +28,7 @@ const tasks: readonly Task[] = [
   ...heldMailTasks,
   ...peopleTasks,
   ...mailFlowTasks,
+  ...importTasks,
   ...policyTasks,
   ...serverTasks,
   ...overviewTasks,

@@ -68,7 +68,7 @@ async function useSuppressions({ page, tab, node }: World): Promise<void> {
   await shows(page, 'No address is suppressed');
   await button(page, 'Add addresses').click();
   await submit(page, 'Suppress', { Addresses: 'di@c.example\nnonsense', Note: markup });
-  await shows(page.getByRole('alert'), '"nonsense" is not a mail address');
+  await expectRefusal({ page, tab }, /"nonsense" has no address/);
   await submit(page, 'Suppress', { Addresses: 'di@c.example\ned@c.example' });
   const rows = rowsOf(page, 'Suppressed addresses');
   await counts(rows.filter({ hasText: markup }), 2);

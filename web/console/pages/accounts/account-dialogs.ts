@@ -2,7 +2,7 @@
 import { formatCount, formatTime } from '../../../common/format.ts';
 import { toast, toastError } from '../../../common/toast.ts';
 import { type Answer, call } from '../endpoints.ts';
-import { addressInput, askForm, type Field, orNull, showSecret, toastNotes, wordsOf } from '../parts.ts';
+import { addressInput, askForm, type Field, orNull, pastedAddresses, showSecret, toastNotes } from '../parts.ts';
 import { groupsField, joinGroups } from './account-groups.ts';
 
 type Account = Answer<'account-show'>;
@@ -173,11 +173,11 @@ export const addAlias = (account = '') =>
       },
     },
     async submit({ address, targets, discards }) {
-      if ((discards === '') === (wordsOf(targets).length === 0))
+      if ((discards === '') === (targets.trim() === ''))
         throw new Error('Either enter an address to deliver to, or choose to discard the mail.');
       const added = await call('address-add', {
         address: address.trim(),
-        targets: wordsOf(targets),
+        targets: await pastedAddresses(targets),
         type: discards === '' ? 'alias' : 'discard',
         keep: null,
       });
@@ -200,7 +200,7 @@ export const editAlias = ({ address, targets }: { readonly address: string; read
       },
     },
     async submit({ typed }) {
-      const wanted = wordsOf(typed);
+      const wanted = await pastedAddresses(typed);
       const missingIn = (list: readonly string[]) => (one: string) =>
         !list.some((each) => each.toLowerCase() === one.toLowerCase());
       const [add, remove] = [wanted.filter(missingIn(targets)), targets.filter(missingIn(wanted))];

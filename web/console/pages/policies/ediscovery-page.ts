@@ -11,7 +11,7 @@ import { Empty, ErrorNotice, Notice } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
 import { asError } from '../../../common/use-load.ts';
 import { type Answer, type Args, call } from '../endpoints.ts';
-import { muted, orNull, saveFile, twoLines, wordsOf } from '../parts.ts';
+import { muted, orNull, saveFile, twoLines, withoutNames, wordsOf } from '../parts.ts';
 
 type Hit = Answer<'ediscovery-search'>['messages'][number];
 type Request = Omit<Args<'ediscovery-search'>, 'cursor' | 'limit'>;
@@ -292,8 +292,8 @@ export function EdiscoveryPage(): VNode<any> {
   const [search, setSearch] = useState<Search | null>(null);
   const running = useRef<AbortController | null>(null);
   useEffect(() => () => running.current?.abort(), []);
-  const onSubmit = (): void => {
-    const names = wordsOf(places).map((name) => name.replace(/^@/, ''));
+  const onSubmit = async (): Promise<void> => {
+    const names = wordsOf(await withoutNames(places)).map((name) => name.replace(/^@/, ''));
     const request = {
       matching: orNull(matching),
       domains: names.filter((name) => !name.includes('@')),

@@ -10,7 +10,7 @@ import { capitalized } from '../../../common/format.ts';
 import { Notice } from '../../../common/states.ts';
 import { toast } from '../../../common/toast.ts';
 import { type Answer, call } from '../endpoints.ts';
-import { type Field, fieldView, wordsOf } from '../parts.ts';
+import { type Field, fieldView, withoutNames, wordsOf } from '../parts.ts';
 import {
   actionForms,
   conditionForms,
@@ -127,6 +127,11 @@ interface RuleDialogProps {
   readonly onClose: () => void;
 }
 
+async function conditionOf(draft: Draft): Promise<Condition> {
+  const hasAddresses = /^(?:sender|recipient)(?:Account|Group)?$/.test(draft['kind'] ?? '');
+  return partOf<Condition>(hasAddresses ? { ...draft, values: await withoutNames(draft['values'] ?? '') } : draft);
+}
+
 export function RuleDialog({ domain, rule, mayCopy, onClose }: RuleDialogProps): VNode<any> {
   const [name, setName] = useState(rule?.name ?? '');
   const [chosenWays, setWays] = useState(rule?.directions.join(' '));
@@ -147,7 +152,7 @@ export function RuleDialog({ domain, rule, mayCopy, onClose }: RuleDialogProps):
     const parts = {
       domain,
       directions: wordsOf(ways) as Direction[],
-      conditions: conditions.map(partOf<Condition>),
+      conditions: await Promise.all(conditions.map(conditionOf)),
       actions: actions.map(partOf<Action>),
       mode: mode as Rule['mode'],
       stops,

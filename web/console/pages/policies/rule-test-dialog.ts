@@ -9,7 +9,7 @@ import { Badge, Tabs, type Tone } from '../../../common/layout.ts';
 import { Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
 import { type Answer, type Args, upload } from '../endpoints.ts';
-import { fieldView, fileField, muted, twoLines, wordsOf } from '../parts.ts';
+import { fieldView, fileField, muted, pastedAddresses, twoLines, wordsOf } from '../parts.ts';
 import { conditionForms } from './rule-parts.ts';
 
 type Explanation = Answer<'rule-test'>;
@@ -94,7 +94,7 @@ export function RuleTestDialog({ onClose }: { readonly onClose: () => void }): V
     setResult(null);
     const { text, from, to, score, results, isOutside } = values;
     const args = {
-      to: wordsOf(to),
+      to: await pastedAddresses(to),
       authentication: wordsOf(results) as NonNullable<Args<'rule-test'>['authentication']>,
       ...(from.trim() !== '' && { from: from.trim() }),
       ...(score !== '' && { spamScore: Number(score) }),
