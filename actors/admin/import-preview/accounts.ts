@@ -1,7 +1,7 @@
 /** The preview of an import of accounts. No text that it shows has a password, even if a row has slipped by a column. */
 import { refused } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
-import { formatBytes } from '../../../runtime/cli/units.ts';
+import { formatSize } from '../../../runtime/base/sizes.ts';
 import { parseAddress, parseDomain } from '../../mail/address.ts';
 import { importRefusal } from '../account/account-admin.ts';
 import { addressesAtOnceMax } from '../account/address-scan.ts';
@@ -82,6 +82,6 @@ const detailOf = ({ displayName, password, passwordHash, quotaBytes, enabled }: 
   facts(
     displayName,
     (password ?? passwordHash) === null ? 'No password' : 'Password from the file',
-    quotaBytes !== undefined && (quotaBytes === 0 ? 'No quota' : `Quota ${formatBytes(quotaBytes)}`),
+    quotaBytes !== undefined && (quotaBytes === 0 ? 'No quota' : `Quota ${formatSize(quotaBytes)}`),
     enabled === false && 'Disabled',
   );

@@ -13,7 +13,10 @@ export function pastedAddresses(text: string, list?: ListName): string[] {
   const lines = text.split(/\r{0,2}\n|\r/);
   if (list !== undefined) return valuesOf(openSenders(lines, { list, owner: {} }), ({ entry }) => entry.sender);
 
-  return valuesOf(openMembers(lines, { group: '' }), ({ address, status }) => {
+  // A field offers no choice of columns. In a list, each part must be an address or its name.
+  const table = openMembers(lines, { group: '' });
+  const file = table.refusal === null ? table : openMembers(lines, { group: '', isList: true });
+  return valuesOf(file, ({ address, status }) => {
     if (!/^.*@[^@\s]+$/.test(address)) throw badText(`"${address}" is not a mail address.`);
     if (status !== 'active') throw badText(`${address} is marked as ${status}.`);
     return address;

@@ -112,7 +112,7 @@ export const accountInviteMany = adminRow({
     );
     const invitations = outcomes.filter((outcome) => outcome !== null && outcome !== 'kept');
     const lines = invitations.map(({ address, name, url, expiresAtMs }) =>
-      csvLine([address, name, url, new Date(expiresAtMs).toUTCString()]),
+      csvLine([address, name, url, readableTime(expiresAtMs)]),
     );
     return {
       invitations,

@@ -41,6 +41,8 @@ export interface ColumnOptions {
   readonly choices?: ColumnChoices | undefined;
   /** Columns to ignore if the file has them. */
   readonly ignoredColumns?: readonly string[];
+  /** Reads lines without a header as a list, and never as columns. */
+  readonly isList?: boolean;
   /** Lets fixes name the flags of the commands. */
   readonly isCommand?: boolean;
   /** Lets a date in the future count as an expiry. */

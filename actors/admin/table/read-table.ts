@@ -120,13 +120,13 @@ function* cleanLines(lines: Iterable<string>, badLine: BadLine): Generator<strin
 
 function layoutRules<Name extends string>(
   kind: TableKind<Name, unknown>,
-  { choices = {} }: ColumnOptions,
+  { choices = {}, isList = false }: ColumnOptions,
 ): LayoutRules {
   const chosen = new Map(Object.entries(choices).map(([title, meaning]) => [spellingOf(title), meaning]));
   return {
     badLine: kind.badLine,
     isKey: kind.isKey,
-    isTable: (rows) => chosen.size > 0 || kind.isTable(rows),
+    isTable: (rows) => chosen.size > 0 || (!isList && kind.isTable(rows)),
     scoreHeader(cells) {
       if (kind.readList !== undefined && (cells.length === 1 || /^(?:#.|\/\/|; )/.test(cells[0]!))) return 0;
       const names = cells.map(spellingOf).flatMap((spelling) => {

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { Webhook } from 'standardwebhooks';
 import { until } from '../../../../drill/harness/wait.ts';
 import { checkPage } from '../support/browser.ts';
-import { button, counts, markup, open, rowsOf, shows, submit, takeSecret, type World } from './world.ts';
+import { button, counts, expectRefusal, markup, open, rowsOf, shows, submit, takeSecret, type World } from './world.ts';
 
 const sender = 'news@example.org';
 

@@ -4,7 +4,7 @@ import { Button } from '../../../common/button.ts';
 import { Card, Facts } from '../../../common/layout.ts';
 import { toast } from '../../../common/toast.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
-import { addressInput, askForm, itemLink, muted, wordsOf } from '../parts.ts';
+import { addressInput, askForm, itemLink, muted, pastedAddresses } from '../parts.ts';
 
 type Account = Answer<'account-show'>;
 
@@ -46,7 +46,7 @@ export const addForward = () =>
       if (forward?.isPaused === true)
         throw new Error(`${address} has a paused forward. Change it on the page of the account.`);
 
-      await setForward(address, [...(forward?.targets ?? []), ...wordsOf(targets)], keep);
+      await setForward(address, [...(forward?.targets ?? []), ...(await pastedAddresses(targets))], keep);
     },
   });
 
@@ -64,7 +64,7 @@ const changeForward = ({ address, forward }: Account) =>
       },
       keep: keepField(forward?.keepsCopy !== false),
     },
-    submit: ({ targets, keep }) => setForward(address, wordsOf(targets), keep),
+    submit: async ({ targets, keep }) => setForward(address, await pastedAddresses(targets), keep),
   });
 
 export function ForwardCard({

@@ -3,7 +3,7 @@ import { formatCount } from '../../../common/format.ts';
 import { toast } from '../../../common/toast.ts';
 import { type Answer, call } from '../endpoints.ts';
 import { isManaged } from '../managed.ts';
-import { addressInput, askForm, toastNotes, wordsOf } from '../parts.ts';
+import { addressInput, askForm, pastedAddresses, toastNotes } from '../parts.ts';
 
 export type Group = Answer<'group-show'>;
 type List = NonNullable<Group['list']>;
@@ -171,7 +171,7 @@ export const addOwners = (address: string) =>
     title: `Add owners of ${address}`,
     submitLabel: 'Add owners',
     fields: { owners: { label: 'Accounts', hint: 'One or more addresses, separated by commas.', input: addressInput } },
-    submit: ({ owners }) => call('group-set', { address, addOwners: wordsOf(owners) }).then(toastNotes),
+    submit: async ({ owners }) => call('group-set', { address, addOwners: await pastedAddresses(owners) }).then(toastNotes),
   });
 
 export const addSenders = (group: string) =>
@@ -183,7 +183,7 @@ export const addSenders = (group: string) =>
     async submit({ typed }) {
       // Each is looked up first, so that a mistyped address changes nothing.
       for (const grant of [[], [group]]) {
-        for (const address of wordsOf(typed)) await call('account-send-as', { address, grant, revoke: [] });
+        for (const address of await pastedAddresses(typed)) await call('account-send-as', { address, grant, revoke: [] });
       }
     },
   });
