@@ -40,7 +40,10 @@ export const accountImportCli: readonly CliRow[] = [
       { flags: '--format <format>', summary: 'passwd, csv or jsonl; detected by default' },
       ...columnFlags,
       { flags: '--encoding <name>', summary: 'encoding of a file that is not UTF-8 or UTF-16, e.g. windows-1252' },
-      { flags: '--invite', summary: 'print CSV with an invitation link for each account that has no password and no link' },
+      {
+        flags: '--invite',
+        summary: 'print CSV with an invitation link for each account that has no password and no link',
+      },
       { flags: '--reinvite', summary: 'as --invite, but also replace unused links, which then stop working' },
       { flags: '--progress', summary: 'show progress even when standard error is not a terminal' },
     ],

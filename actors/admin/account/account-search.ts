@@ -82,7 +82,10 @@ async function foundAddress(context: AdminContext, entry: DomainAddress): Promis
   return { ...listed, type: listed.type === 'account' ? 'unfinished' : listed.type };
 }
 
-async function useOf(context: AdminContext, { address, accountId, state, managed }: ListedAccount): Promise<AccountUse> {
+async function useOf(
+  context: AdminContext,
+  { address, accountId, state, managed }: ListedAccount,
+): Promise<AccountUse> {
   const read = async (): Promise<AccountUse> => {
     const subject = { realm: 'account', id: accountId } as const;
     if (await isShared(context, address)) return 'shared';

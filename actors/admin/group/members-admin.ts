@@ -161,7 +161,11 @@ export async function* allMembers(
 }
 
 /** Lists the members that an import with `replace` removes. */
-export async function* staleMembers(call: Call, group: string, isInFile: (address: string) => boolean): AsyncGenerator<string> {
+export async function* staleMembers(
+  call: Call,
+  group: string,
+  isInFile: (address: string) => boolean,
+): AsyncGenerator<string> {
   const { sharedMailbox } = await call(groupShow, { address: group });
   for await (const { address: given, type, status } of allMembers(call, group)) {
     const one = type === 'outside' ? parseSender(given).normalised : given;

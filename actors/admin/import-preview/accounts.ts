@@ -27,11 +27,18 @@ export async function previewAccounts(context: AdminContext, args: AccountArgs, 
   };
   return preview<ImportedAccount>(context, args, bytes, {
     open(lines) {
-      const file = openAccounts(lines, options);
+      const seen = { hasTextAfterAddress: false };
+      const file = openAccounts(watched(lines, seen), options);
       return {
         ...file,
         // A late row can show that a column needs a choice.
-        get columns() { return file.columns; }, rows: withoutPasswords(file) };
+        get columns() {
+          // A first row without a known header may be an account with its password.
+          const isHeader = file.columns.some(({ meaning }) => meaning !== 'ignored');
+          return isHeader ? file.columns : file.columns.map((column) => ({ ...column, header: '' }));
+        },
+        rows: withoutPasswords(file, seen),
+      };
     },
     judge: (entries) =>
       mapBounded(entries, addressesAtOnceMax, (entry) =>
@@ -44,17 +51,39 @@ export async function previewAccounts(context: AdminContext, args: AccountArgs, 
 
 const ifAddress = (text: string): string => (/^[^\s@:,;|]{1,64}@[a-z\d.-]{1,250}\.[a-z]{2,}$/i.test(text) ? text : '');
 
-function* withoutPasswords({ columns, meanings, rows }: TableFile<ImportedAccount>): Generator<RowResult<ImportedAccount>> {
-  const exposed = columns.find(({ header, meaning }) => /passw|kennwort/i.test(header) && /name|address|user|domain/i.test(meaning));
+interface Seen {
+  hasTextAfterAddress: boolean;
+}
+
+function* watched(lines: Iterable<string>, seen: Seen): Generator<string> {
+  for (const line of lines) {
+    seen.hasTextAfterAddress ||= /@[^\s@>,;]+\s+\S/.test(line);
+    yield line;
+  }
+}
+
+function* withoutPasswords(
+  { columns, meanings, rows }: TableFile<ImportedAccount>,
+  seen: Seen,
+): Generator<RowResult<ImportedAccount>> {
+  const exposed = columns.find(
+    ({ header, meaning }) => /passw|kennwort/i.test(header) && /name|address|user|domain/i.test(meaning),
+  );
   if (exposed !== undefined)
-    throw refused('badFile', { problem: `The column "${exposed.header}" seems to have passwords.`, fix: 'import it as the password, or leave it out.' });
+    throw refused('badFile', {
+      problem: `The column "${exposed.header}" seems to have passwords.`,
+      fix: 'import it as the password, or leave it out.',
+    });
 
   const names = new Set([...columns.map(({ header }) => header), ...meanings.map(({ name }) => name)]);
   // A value can itself contain quotes, so all from the first quote to the last goes.
   const hidden = (text: string): string =>
     text.replace(/"(.*)"/s, (quoted, inner: string) => (names.has(inner) ? quoted : '"…"'));
   for (const row of rows) {
-    if ('entry' in row) yield row;
+    if ('entry' in row && columns.length === 0 && seen.hasTextAfterAddress && row.entry.displayName !== undefined) {
+      const unclear = 'The text beside the address could be a name or a password. Use a table with headings.';
+      yield { line: row.line, text: ifAddress(row.entry.address), problem: unclear };
+    } else if ('entry' in row) yield row;
     else if ('skipped' in row) yield { ...row, text: ifAddress(row.text) };
     else yield { ...row, text: ifAddress(row.text), problem: row.problem.replace(/^.*(?=; write )|^.*$/s, hidden) };
   }
@@ -64,7 +93,8 @@ async function judge(context: AdminContext, domains: ReadonlySet<string>, given:
   const parsed = parseAddress(given.address);
   const address = parsed.normalised;
   // Before any lookup, so that the answer reveals nothing about another operator's domain.
-  if (!domains.has(parsed.domain)) return problem(ifAddress(address), 'Its domain is not one of those on your Domains page.');
+  if (!domains.has(parsed.domain))
+    return problem(ifAddress(address), 'Its domain is not one of those on your Domains page.');
   if (given.passwordHash !== null) context.checkPasswordHash(given.passwordHash);
 
   const entry = { ...given, address };

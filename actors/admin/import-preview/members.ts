@@ -35,9 +35,16 @@ export async function previewMembers(context: AdminContext, args: MemberArgs, by
         const { address, isNew, staysSuspended } = result;
         const { name, status } = entry;
         const before = members.get(address);
-        const suspends = status === 'unsubscribed' ? before?.suspended !== status : status === 'bouncing' && before?.suspended === undefined;
+        const suspends =
+          status === 'unsubscribed'
+            ? before?.suspended !== status
+            : status === 'bouncing' && before?.suspended === undefined;
         const changes = suspends || (name !== '' && name !== before?.name);
-        const detail = facts(name, status !== 'active' && `Gets no mail: ${status}`, staysSuspended && 'Stays unsubscribed or suspended');
+        const detail = facts(
+          name,
+          status !== 'active' && `Gets no mail: ${status}`,
+          staysSuspended && 'Stays unsubscribed or suspended',
+        );
         return { action: isNew ? 'add' : changes ? 'change' : 'keep', address, detail, entry };
       });
     },
@@ -47,7 +54,8 @@ export async function previewMembers(context: AdminContext, args: MemberArgs, by
 
       const view = await DomainView.of(context);
       for await (const address of staleMembers(call, group.address, isInFile)) {
-        if (view.masked(address) === address) yield { line: 0, action: 'remove', address, detail: 'It is not in the file.' };
+        if (view.masked(address) === address)
+          yield { line: 0, action: 'remove', address, detail: 'It is not in the file.' };
         else notes.add('Members from domains that you do not manage stay in the group.');
       }
     },

@@ -6,7 +6,8 @@ import { openSenders } from '../sender-lists/list-file.ts';
 import type { TableFile } from '../table/shapes.ts';
 import { withoutCommands } from './preview.ts';
 
-const badText = (problem: string, fix = 'correct or delete it.'): OperationError => refused('badAddress', { problem, fix });
+const badText = (problem: string, fix = 'correct or delete it.'): OperationError =>
+  refused('badAddress', { problem, fix });
 
 /** @throws {OperationError} `badAddress` */
 export function pastedAddresses(text: string, list?: ListName): string[] {
@@ -26,12 +27,16 @@ export function pastedAddresses(text: string, list?: ListName): string[] {
 function valuesOf<Entry>({ columns, rows }: TableFile<Entry>, valueOf: (entry: Entry) => string): string[] {
   const further = columns.find(({ header, meaning }) => header !== '' && !/^(?:address|sender)$|name$/i.test(meaning));
   if (further !== undefined)
-    throw badText(`This field cannot use the column "${further.header}".`, 'paste only the addresses, or import the table.');
+    throw badText(
+      `This field cannot use the column "${further.header}".`,
+      'paste only the addresses, or import the table.',
+    );
 
   const values = new Set<string>();
   for (const row of rows) {
     if ('entry' in row) values.add(valueOf(row.entry));
-    else throw refused('badAddress', `Line ${row.line}: ${withoutCommands('problem' in row ? row.problem : row.skipped)}`);
+    else
+      throw refused('badAddress', `Line ${row.line}: ${withoutCommands('problem' in row ? row.problem : row.skipped)}`);
   }
   return [...values];
 }

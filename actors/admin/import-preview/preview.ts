@@ -79,7 +79,8 @@ export const problem = (address: string, detail: string): Verdict => ({ action: 
 export const facts = (...parts: readonly (string | false | undefined)[]): string => parts.filter(Boolean).join(' · ');
 
 const digest = (text: string): string => hash('shake128', text, { outputEncoding: 'binary', outputLength: 8 });
-const jsonLine = (value: readonly PlannedRow[] | PreviewSummary): Uint8Array => Buffer.from(`${JSON.stringify(value)}\n`);
+const jsonLine = (value: readonly PlannedRow[] | PreviewSummary): Uint8Array =>
+  Buffer.from(`${JSON.stringify(value)}\n`);
 
 export async function* preview<Entry>(
   context: AdminContext,
@@ -107,8 +108,14 @@ export async function* preview<Entry>(
   }
 
   const notes = [...(file?.notes ?? []).map(withoutCommands), ...view.masked([...planner.notes])];
-  if (encoding === null) notes.push('The file was read as Western European text. If names look wrong, choose another encoding.');
-  yield jsonLine({ columns: file?.columns ?? [], meanings: file?.meanings ?? [], notes: notes.filter(Boolean), refusal });
+  if (encoding === null)
+    notes.push('The file was read as Western European text. If names look wrong, choose another encoding.');
+  yield jsonLine({
+    columns: file?.columns ?? [],
+    meanings: file?.meanings ?? [],
+    notes: notes.filter(Boolean),
+    refusal,
+  });
 }
 
 async function* plannedBatches<Entry>(rows: Iterable<RowResult<Entry>>, planner: Planner<Entry>) {
@@ -146,7 +153,11 @@ function plannedRow(line: number, verdict: Verdict, seen: Map<string, string>, c
   seen.set(key, value);
   if (earlier === undefined) return { line, action, address, detail, ...(action !== 'keep' && { entry }) };
   if (earlier === value) return { line, action: 'skip', address, detail: 'It repeats an earlier row.' };
-  if (createsOnly) throw refused('badFile', { problem: `Line ${line} repeats ${address} with other values.`, fix: 'remove one of the rows.' });
+  if (createsOnly)
+    throw refused('badFile', {
+      problem: `Line ${line} repeats ${address} with other values.`,
+      fix: 'remove one of the rows.',
+    });
   return { line, action: 'change', address, detail: facts('Also in an earlier row', detail), entry };
 }
 

@@ -3,7 +3,14 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { lookupName } from '../../inbound/inspect/lists/patterns.ts';
-import { type EntryName, everyRecipient, listLimits, type ListName, type NewEntry, sharedLists } from '../../inbound/sender-lists/protocol.ts';
+import {
+  type EntryName,
+  everyRecipient,
+  listLimits,
+  type ListName,
+  type NewEntry,
+  sharedLists,
+} from '../../inbound/sender-lists/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { assess, harmful } from '../access/guard.ts';
 import type { AdminContext } from '../admin-context.ts';
@@ -42,8 +49,12 @@ export async function previewSenders(context: AdminContext, args: SenderArgs, by
       const usable = rows.filter((row) => scopes.has(scopeOf(row)) && !isExpired(row.entry));
       for (const [scope, share] of Map.groupBy(usable, scopeOf)) {
         if (!sizes.has(scope)) sizes.set(scope, await query(context, sharedLists, { kind: 'count', scope }));
-        const request = { ...(scope !== everyRecipient && { domain: scope }), entries: share.map(({ entry }) => entry) };
-        for (const { what } of harmful(await assess(listRows[list].add, context, request))) notes.add(`After the import: ${what}`);
+        const request = {
+          ...(scope !== everyRecipient && { domain: scope }),
+          entries: share.map(({ entry }) => entry),
+        };
+        for (const { what } of harmful(await assess(listRows[list].add, context, request)))
+          notes.add(`After the import: ${what}`);
       }
 
       const probes = usable.map((row) => [list, scopeOf(row), lookupName(row.entry.sender)] as const);
@@ -52,16 +63,27 @@ export async function previewSenders(context: AdminContext, args: SenderArgs, by
       return rows.map((row): Verdict => {
         const { entry, domain = own } = row;
         const { sender: address, network, note, expiresAtMs } = entry;
-        if (own !== undefined && domain !== own) return { action: 'skip', address, detail: 'It is for the list of another domain.' };
-        if (!scopes.has(scopeOf(row))) return problem(address, `It is for the list of ${domain}, which is not hosted here.`);
+        if (own !== undefined && domain !== own)
+          return { action: 'skip', address, detail: 'It is for the list of another domain.' };
+        if (!scopes.has(scopeOf(row)))
+          return problem(address, `It is for the list of ${domain}, which is not hosted here.`);
         if (isExpired(entry)) return { action: 'skip', address, detail: 'It has expired.' };
 
         const key = keyOf(scopeOf(row), entry);
         const before = listed.get(key);
         const isSame = before?.note === note && before?.expiresAtMs === expiresAtMs;
-        const expiry = expiresAtMs === undefined ? 'Never expires' : `Expires within ${formatPlural(Math.ceil((expiresAtMs - nowMs) / dayMs), 'day')}`;
+        const expiry =
+          expiresAtMs === undefined
+            ? 'Never expires'
+            : `Expires within ${formatPlural(Math.ceil((expiresAtMs - nowMs) / dayMs), 'day')}`;
         const detail = facts(domain !== own && `For ${domain}`, network && `From ${network}`, expiry, note);
-        return { action: before === undefined ? 'add' : isSame ? 'keep' : 'change', address, key, detail, entry: { entry, domain } };
+        return {
+          action: before === undefined ? 'add' : isSame ? 'keep' : 'change',
+          address,
+          key,
+          detail,
+          entry: { entry, domain },
+        };
       });
     },
     count(row) {

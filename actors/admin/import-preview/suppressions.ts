@@ -43,13 +43,23 @@ export async function previewSuppressions(context: AdminContext, args: Suppressi
 type Judge = (entry: ImportedEntry) => Verdict;
 
 /** Returns a text if the caller may not use the list of this sender. */
-async function judgeOf(context: AdminContext, sender: string, rows: readonly SuppressionRow[]): Promise<Judge | string> {
+async function judgeOf(
+  context: AdminContext,
+  sender: string,
+  rows: readonly SuppressionRow[],
+): Promise<Judge | string> {
   const { core, principal, caller } = context;
   const domains = sender.includes('@') ? await accountDomains(context, sender) : [''];
-  if (!domains.every((domain) => seesDomain(caller, domain))) return 'Its sender must be an account in one of your domains.';
+  if (!domains.every((domain) => seesDomain(caller, domain)))
+    return 'Its sender must be an account in one of your domains.';
 
   const accountId = await listOwner(context, sender);
-  const found = await findSuppressions(core, accountId, rows.map(({ entry }) => entry.address), { principal });
+  const found = await findSuppressions(
+    core,
+    accountId,
+    rows.map(({ entry }) => entry.address),
+    { principal },
+  );
   const keyOf = ({ address, reason }: ImportedEntry): string => `${accountId} ${address} ${reason}`;
   const listed = new Map(found.filter((entry) => entry.accountId === accountId).map((entry) => [keyOf(entry), entry]));
 

@@ -7,9 +7,11 @@ const pieceBytes = 32 * 1024;
 const lineCharactersMax = 256 * 1024;
 const linesMax = 500_000;
 
-const badFile = (problem: string, fix = 'save it as "CSV UTF-8".'): OperationError => refused('badFile', { problem, fix });
+const badFile = (problem: string, fix = 'save it as "CSV UTF-8".'): OperationError =>
+  refused('badFile', { problem, fix });
 
-export const tooManyRows = (): OperationError => badFile('The file is too long.', 'split it into files of at most 200,000 rows.');
+export const tooManyRows = (): OperationError =>
+  badFile('The file is too long.', 'split it into files of at most 200,000 rows.');
 
 /** Returns null if the file is neither UTF-8 nor UTF-16. */
 export function encodingOf(file: Uint8Array): string | null {
@@ -31,7 +33,8 @@ export function* uploadedLines(file: Uint8Array, encoding: string): Generator<st
     rest = lines.pop()! + held;
     count += lines.length;
     if (count > linesMax) throw tooManyRows();
-    if (rest.length > lineCharactersMax) throw badFile(`Line ${count + 1} is too long.`, 'write one entry in each line.');
+    if (rest.length > lineCharactersMax)
+      throw badFile(`Line ${count + 1} is too long.`, 'write one entry in each line.');
     yield* lines;
   }
   yield* rest.split('\r');

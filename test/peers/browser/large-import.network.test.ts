@@ -17,7 +17,8 @@ const cells = [markup, '=1+1', '007', '1E5'];
 
 /** Runs a step, and checks the peak of the node's own memory and what the page's heap retains. */
 async function measure(t: TestContext, { node, page }: World, name: string, step: () => Promise<void>): Promise<void> {
-  const nodeMegabytes = (): number => Math.round(Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${node.pid}/status`, 'utf8'))![1]) / 1024);
+  const nodeMegabytes = (): number =>
+    Math.round(Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${node.pid}/status`, 'utf8'))![1]) / 1024);
   const before = nodeMegabytes();
   let peak = before;
   const timer = setInterval(() => (peak = Math.max(peak, nodeMegabytes())), 50);
@@ -28,7 +29,9 @@ async function measure(t: TestContext, { node, page }: World, name: string, step
   const session = await page.context().newCDPSession(page);
   await session.send('HeapProfiler.collectGarbage');
   const heap = (await session.send('Runtime.getHeapUsage')).usedSize / megabyte;
-  t.diagnostic(`${name}: ${seconds.toFixed(1)} s; node from ${before} to ${peak} MiB; page heap ${heap.toFixed(1)} MiB`);
+  t.diagnostic(
+    `${name}: ${seconds.toFixed(1)} s; node from ${before} to ${peak} MiB; page heap ${heap.toFixed(1)} MiB`,
+  );
   ok(peak - before < 200, `${name}: the node grew by ${peak - before} MiB`);
   ok(heap < 15, `${name}: the page retains ${heap} MiB`);
 }
@@ -70,7 +73,9 @@ void test('100,000 rows are previewed and imported', requiresTool('chromium'), a
 
   equal((await node.admin<{ manual: number }>('suppression-count', {}))!.manual, rowCount);
   for (const [at, cell] of cells.entries()) {
-    const listed = await node.admin<{ entries: { note: string }[] }>('suppression-list', { address: `person${at}@example.org` });
+    const listed = await node.admin<{ entries: { note: string }[] }>('suppression-list', {
+      address: `person${at}@example.org`,
+    });
     equal(listed!.entries[0]!.note, cell);
   }
 });

@@ -286,7 +286,12 @@ export async function upload<Name extends keyof Endpoints>(
   return (await (await postFile(name, args, body)).json()) as Answer<Name>;
 }
 
-export function postFile(name: string, args: object, body: Blob | string, signal: AbortSignal | null = null): Promise<Response> {
+export function postFile(
+  name: string,
+  args: object,
+  body: Blob | string,
+  signal: AbortSignal | null = null,
+): Promise<Response> {
   const path = `/admin/v1/${name}?arguments=${encodeURIComponent(JSON.stringify(args))}`;
   return exchange((headers) => {
     headers.set('content-type', 'application/octet-stream');

@@ -27,7 +27,10 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   ['admin support observer domain-admin', 'suppression-list'],
   ['admin support domain-admin', 'suppression-add suppression-remove'],
   ['admin support observer', 'suppression-count'],
-  ['admin support observer domain-admin', 'account-import-preview group-import-preview block-import-preview allow-import-preview suppression-import-preview'],
+  [
+    'admin support observer domain-admin',
+    'account-import-preview group-import-preview block-import-preview allow-import-preview suppression-import-preview',
+  ],
   ['admin support observer domain-admin', 'block-list allow-list block-check-file allow-check-file'],
   ['admin domain-admin', 'block-add block-remove allow-add allow-remove'],
   ['admin support observer domain-admin', 'group-list group-show group-members group-export'],

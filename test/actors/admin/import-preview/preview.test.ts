@@ -23,7 +23,10 @@ after(() => world.stop());
 
 async function preview(kind: string, lines: readonly string[], args: object = {}, caller = operator('admin')) {
   const stream = await world.call(caller, `${kind}-import-preview`, args, lines.join('\n'));
-  const parts = (await readText(stream)).trim().split('\n').map((line) => JSON.parse(line));
+  const parts = (await readText(stream))
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
   const summary: PreviewSummary = parts.pop();
   const rows: PlannedRow[] = parts.flat();
   const shown = JSON.stringify([summary, rows.map(({ address, detail }) => [address, detail])]);
@@ -50,9 +53,9 @@ void test('no password is shown, whichever column it is in', async () => {
     ['a@a.example,hunter2'],
     ['a@a.example hunter2'],
     ['ann,hunter2', 'bob,hunter2'],
-    ['ann,hunter2', 'bob@a.example,hunter2'],
     ['a@a.example:{PLAIN}hunter2::::'],
     ['{"address":"a@a.example","password":"hunter2"}'],
+    ['ann,hunter2', 'bob@a.example,hunter2'],
   ];
   for (const lines of files) assert.doesNotMatch((await preview('account', lines)).shown, /hunter2/);
   assert.doesNotMatch((await preview('account', files[0]!, { choices: { 2: 'name' } })).shown, /hunter2/);
@@ -61,14 +64,20 @@ void test('no password is shown, whichever column it is in', async () => {
 void test('a domain admin learns nothing about another domain', async () => {
   const others = ['old@b.example', 'none@b.example', 'none@far.example'];
   const senders = ['address,sender', ...[...others, 'link@a.example', ''].map((sender) => `x@far.example,${sender}`)];
-  for (const { rows } of [await preview('account', ['address', ...others], {}, domainAdmin), await preview('suppression', senders, {}, domainAdmin)]) {
+  for (const { rows } of [
+    await preview('account', ['address', ...others], {}, domainAdmin),
+    await preview('suppression', senders, {}, domainAdmin),
+  ]) {
     assert.equal(rows[0]!.action, 'problem');
     assert.equal(new Set(rows.map(({ detail }) => detail)).size, 1);
   }
 
   const address = 'mixed@a.example';
   await call('group-create', { address, members: ['old@b.example'] });
-  assert.doesNotMatch((await preview('group', ['x@far.example'], { address, replace: true }, domainAdmin)).shown, /b\.example/);
+  assert.doesNotMatch(
+    (await preview('group', ['x@far.example'], { address, replace: true }, domainAdmin)).shown,
+    /b\.example/,
+  );
 });
 
 void test('members are removed only for a file without problems, and an unsubscribe stays', async () => {
@@ -85,7 +94,13 @@ void test('members are removed only for a file without problems, and an unsubscr
 
 void test('a preview of senders warns of a wide block, and refuses what does not fit', async () => {
   await call('block-add', { entries: [{ sender: '198.51.100.0/24' }, { sender: 'bad.example' }] });
-  const { actions, notes } = await preview('block', ['sender,action,note', '198.51.100.0/24,block,', 'bad.example,block,new', 'good.example,allow,', 'gmail.com,block,']);
+  const { actions, notes } = await preview('block', [
+    'sender,action,note',
+    '198.51.100.0/24,block,',
+    'bad.example,block,new',
+    'good.example,allow,',
+    'gmail.com,block,',
+  ]);
   assert.equal(actions, 'keep change skip add');
   assert.match(notes.join(), /refuses all mail .* gmail\.com/);
 
@@ -97,8 +112,15 @@ void test('--invite has a link for each new person, and replaces one only on req
   await call('shared-create', { address: 'desk@a.example' });
   await call('account-import', { accounts: [{ address: 'app@a.example' }] });
   await call('token-create', { address: 'app@a.example', scope: 'all', label: '', expiresInMs: null });
-  const rows = ['=1+1;ida@a.example;1', ';off@a.example;0', ';old@a.example;1', ';desk@a.example;1', ';app@a.example;1'];
-  const run = (flag: string) => world.admin.cli(['account', 'import', '-', flag], ['Name;Email;Enabled', ...rows].join('\n'));
+  const rows = [
+    '=1+1;ida@a.example;1',
+    ';off@a.example;0',
+    ';old@a.example;1',
+    ';desk@a.example;1',
+    ';app@a.example;1',
+  ];
+  const run = (flag: string) =>
+    world.admin.cli(['account', 'import', '-', flag], ['Name;Email;Enabled', ...rows].join('\n'));
   const onlyIda = /^address,name,link,expires\nida@a\.example,'=1\+1,\S*#invite=.*\n$/;
 
   const first = await run('--invite');
@@ -108,7 +130,9 @@ void test('--invite has a link for each new person, and replaces one only on req
   assert.match(second.err, /Invited earlier: 1/);
   assert.match((await run('--reinvite')).text, onlyIda);
 
-  const uses = ['ida', 'old', 'desk', 'app'].map(async (name) => (await call('account-show', { address: `${name}@a.example` })).use);
+  const uses = ['ida', 'old', 'desk', 'app'].map(
+    async (name) => (await call('account-show', { address: `${name}@a.example` })).use,
+  );
   assert.deepEqual(await Promise.all(uses), ['invited', 'signsIn', 'shared', 'noPassword']);
 
   const inviter: Caller = { ...domainAdmin, permissions: ['password.write', 'mail.read'] };

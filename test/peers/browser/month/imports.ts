@@ -6,7 +6,9 @@ import { button, counts, markup, open, rowsOf, shows, submit } from '../pages/wo
 import { asUser, boss, check, command, type Office, openItem, type Task } from './office.ts';
 
 const chooseFile = (page: Page, lines: readonly string[]): Promise<void> =>
-  page.getByLabel('File', { exact: true }).setInputFiles({ name: 'list.csv', mimeType: 'text/csv', buffer: Buffer.from(lines.join('\r\n'), 'latin1') });
+  page
+    .getByLabel('File', { exact: true })
+    .setInputFiles({ name: 'list.csv', mimeType: 'text/csv', buffer: Buffer.from(lines.join('\r\n'), 'latin1') });
 
 async function downloadInvitations(page: Page): Promise<string> {
   const [download] = await Promise.all([page.waitForEvent('download'), submit(page, 'Download invitations')]);
@@ -18,7 +20,13 @@ async function importStaff(office: Office): Promise<void> {
   const password = 'a-long-secret';
   await open(page, 'Accounts');
   await button(page, 'Import file').click();
-  await chooseFile(page, ['Nmae;Email;Password', 'Zoë Berg;staff1@example.org;', `${markup};staff2@example.org;${password}`, `Boss;${boss};`, 'Typo;staff3@exmaple.org;']);
+  await chooseFile(page, [
+    'Nmae;Email;Password',
+    'Zoë Berg;staff1@example.org;',
+    `${markup};staff2@example.org;${password}`,
+    `Boss;${boss};`,
+    'Typo;staff3@exmaple.org;',
+  ]);
   await shows(page.getByRole('alert'), 'Nmae');
   await check(office, 'import columns');
   await page.getByLabel('Column "Nmae"').selectOption('name');
@@ -29,7 +37,10 @@ async function importStaff(office: Office): Promise<void> {
 
   await submit(page, 'Import accounts');
   await shows(page, 'Added: 2. Already there: 1. Not imported: 1.');
-  match(await downloadInvitations(page), /^\ufeffaddress,name,link,expires\r\nstaff1@example\.org,Zoë Berg,http.*\r\n$/);
+  match(
+    await downloadInvitations(page),
+    /^\ufeffaddress,name,link,expires\r\nstaff1@example\.org,Zoë Berg,http.*\r\n$/,
+  );
   await check(office, 'import result');
   await submit(page, 'Done');
   await page.getByRole('main').getByRole('searchbox').fill('staff');
@@ -37,7 +48,10 @@ async function importStaff(office: Office): Promise<void> {
   await shows(rowsOf(page, 'Accounts').filter({ hasText: 'staff2' }), 'Active');
 
   equal((await asUser(office, 'staff2@example.org', '/.well-known/jmap', undefined, password)).status, 200);
-  const records = JSON.stringify([await office.node.admin('audit', { limit: 20 }), await office.node.admin('logs', { limit: 1_000 })]);
+  const records = JSON.stringify([
+    await office.node.admin('audit', { limit: 20 }),
+    await office.node.admin('logs', { limit: 1_000 }),
+  ]);
   match(records, /account-import.*staff2@example\.org/);
   doesNotMatch(records, new RegExp(`${password}|#invite=`));
 }
@@ -57,7 +71,10 @@ async function importMembers(office: Office): Promise<void> {
   await counts(rowsOf(page, 'Members'), 2);
 
   const listed = await node.admin<{ members: { name: string }[] }>('group-members', { address });
-  deepEqual(listed!.members.map(({ name }) => name), ['Ek, Al', 'Lund, Bo']);
+  deepEqual(
+    listed!.members.map(({ name }) => name),
+    ['Ek, Al', 'Lund, Bo'],
+  );
 }
 
 async function resumeImport({ page, tab, browser }: Office): Promise<void> {

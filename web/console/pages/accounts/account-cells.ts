@@ -21,8 +21,15 @@ const states = {
 export const stateBadge = (state: keyof typeof states): VNode<any> =>
   h(Badge, { tone: states[state].tone }, states[state].text);
 
-export function accountBadges({ state, use, forward }: Pick<Answer<'account-show'>, 'state' | 'use' | 'forward'>): ComponentChildren {
-  return [stateBadge(use == null || use === 'signsIn' ? state : use), forward !== null && [' ', stateBadge('forwarded')]];
+export function accountBadges({
+  state,
+  use,
+  forward,
+}: Pick<Answer<'account-show'>, 'state' | 'use' | 'forward'>): ComponentChildren {
+  return [
+    stateBadge(use == null || use === 'signsIn' ? state : use),
+    forward !== null && [' ', stateBadge('forwarded')],
+  ];
 }
 
 export function storageText({

@@ -85,7 +85,8 @@ function AccountList(): VNode<any> {
     addToGroups: may('group-list') && may('group-change-members'),
   };
   const actions = [
-    may('account-import') && h(Button, { onClick: () => importAccounts(allowed.invite).then(load.reload) }, 'Import file'),
+    may('account-import') &&
+      h(Button, { onClick: () => importAccounts(allowed.invite).then(load.reload) }, 'Import file'),
     may('address-add') && h(Button, { onClick: () => addAlias().then(showAdded) }, 'Add alias'),
     may('account-add') &&
       h(Button, { kind: 'primary', onClick: () => addAccount(allowed).then(showAdded) }, 'Add account'),

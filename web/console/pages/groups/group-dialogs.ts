@@ -171,7 +171,8 @@ export const addOwners = (address: string) =>
     title: `Add owners of ${address}`,
     submitLabel: 'Add owners',
     fields: { owners: { label: 'Accounts', hint: 'One or more addresses, separated by commas.', input: addressInput } },
-    submit: async ({ owners }) => call('group-set', { address, addOwners: await pastedAddresses(owners) }).then(toastNotes),
+    submit: async ({ owners }) =>
+      call('group-set', { address, addOwners: await pastedAddresses(owners) }).then(toastNotes),
   });
 
 export const addSenders = (group: string) =>
@@ -183,7 +184,8 @@ export const addSenders = (group: string) =>
     async submit({ typed }) {
       // Each is looked up first, so that a mistyped address changes nothing.
       for (const grant of [[], [group]]) {
-        for (const address of await pastedAddresses(typed)) await call('account-send-as', { address, grant, revoke: [] });
+        for (const address of await pastedAddresses(typed))
+          await call('account-send-as', { address, grant, revoke: [] });
       }
     },
   });

@@ -42,10 +42,20 @@ const sources = [
 
 const encodings = [
   { value: '', label: 'Detect' },
-  ...['Central European', 'Cyrillic', 'Western European', 'Greek', 'Turkish', 'Hebrew', 'Arabic', 'Baltic', 'Vietnamese'].map(
-    (script, at) => ({ value: `windows-125${at}`, label: `${script} (Windows-125${at})` }),
+  ...[
+    'Central European',
+    'Cyrillic',
+    'Western European',
+    'Greek',
+    'Turkish',
+    'Hebrew',
+    'Arabic',
+    'Baltic',
+    'Vietnamese',
+  ].map((script, at) => ({ value: `windows-125${at}`, label: `${script} (Windows-125${at})` })),
+  ...'UTF-8 UTF-16LE UTF-16BE Shift_JIS EUC-JP ISO-2022-JP GB18030 Big5 EUC-KR Windows-874 KOI8-R KOI8-U IBM866 Macintosh x-mac-cyrillic'.split(
+    ' ',
   ),
-  ...'UTF-8 UTF-16LE UTF-16BE Shift_JIS EUC-JP ISO-2022-JP GB18030 Big5 EUC-KR Windows-874 KOI8-R KOI8-U IBM866 Macintosh x-mac-cyrillic'.split(' '),
   ...[2, 3, 4, 5, 6, 7, 8, 10, 13, 14, 15].map((part) => `ISO-8859-${part}`),
 ];
 
@@ -101,21 +111,31 @@ function PreviewStep({ kind, onClose, onAccept }: StepProps & { readonly onAccep
   const fields = Object.entries(kind.fields);
   const [source, setSource] = useState('file');
   // The choices belong to one file, and must not pass to the next.
-  const [input, setInput] = useState<{ file?: Blob | undefined; text?: string; encoding?: string; choices?: ColumnChoices }>({});
+  const [input, setInput] = useState<{
+    file?: Blob | undefined;
+    text?: string;
+    encoding?: string;
+    choices?: ColumnChoices;
+  }>({});
   const [values, setValues] = useState(Object.fromEntries(fields.map(([name, { value = '' }]) => [name, value])));
   const { file, text = '', encoding = '', choices = {} } = input;
-  const options = fields.map(([name, field]) => [name, field.input?.['type'] === 'checkbox' ? values[name] !== '' : values[name]!.trim() || undefined]);
+  const options = fields.map(([name, field]) => [
+    name,
+    field.input?.['type'] === 'checkbox' ? values[name] !== '' : values[name]!.trim() || undefined,
+  ]);
   const args = { ...kind.args, ...Object.fromEntries(options), encoding: encoding || undefined, choices };
   const { plan, error, rowsRead, last, retry } = usePlan(kind.endpoint, args, file);
 
   const settings = useRef<HTMLDetailsElement>(null);
   useEffect(() => {
-    if (plan !== undefined && (plan.refusal !== null || plan.rows.count(...applied, 'keep') === 0)) settings.current!.open = true;
+    if (plan !== undefined && (plan.refusal !== null || plan.rows.count(...applied, 'keep') === 0))
+      settings.current!.open = true;
   }, [plan]);
 
   const onSubmit = (): void => {
     if (plan === undefined) throw new Error('Choose a file or paste rows, and wait for the preview.');
-    if (plan.refusal !== null || plan.rows.count(...applied, 'keep') === 0) throw new Error('No row can be imported yet.');
+    if (plan.refusal !== null || plan.rows.count(...applied, 'keep') === 0)
+      throw new Error('No row can be imported yet.');
     onAccept(plan);
   };
   const changeSource = (next: string): void => {
@@ -139,7 +159,11 @@ function PreviewStep({ kind, onClose, onAccept }: StepProps & { readonly onAccep
     { submitLabel: kind.submitLabel, isDanger, onSubmit, actions: h(Button, { onClick: onClose }, 'Cancel') },
     h(Tabs, { label: 'Source', value: source, options: sources, onChange: changeSource }),
     source === 'file'
-      ? h('div', { onClick: clearFile }, fileField('File', kind.hint, (chosen) => setInput({ file: chosen })))
+      ? h(
+          'div',
+          { onClick: clearFile },
+          fileField('File', kind.hint, (chosen) => setInput({ file: chosen })),
+        )
       : h(TextArea, {
           label: 'Pasted rows',
           hint: 'Copy them from a spreadsheet, with the row of headings.',
@@ -159,15 +183,26 @@ function PreviewStep({ kind, onClose, onAccept }: StepProps & { readonly onAccep
         last && columnFields(last, choices, (next) => setInput({ ...input, choices: next })),
         fieldViews(true),
         source === 'file' &&
-          h(SelectField, { label: 'Encoding', value: encoding, options: encodings, onChange: (next) => setInput({ ...input, encoding: next }) }),
+          h(SelectField, {
+            label: 'Encoding',
+            value: encoding,
+            options: encodings,
+            onChange: (next) => setInput({ ...input, encoding: next }),
+          }),
       ),
     ),
     h(ErrorNotice, { error, retry }),
     file && !plan && !error && h('p', { role: 'status' }, `Checking… ${formatCount(rowsRead, 'row')} so far.`),
     plan?.refusal === null && [
-      plan.notes.length > 0 && h(Notice, { tone: 'warning' }, plan.notes.map((note) => h('p', { class: 'wraps' }, note))),
+      plan.notes.length > 0 &&
+        h(
+          Notice,
+          { tone: 'warning' },
+          plan.notes.map((note) => h('p', { class: 'wraps' }, note)),
+        ),
       h(RowTable, { rows: plan.rows }),
-      plan.rows.count('problem') > 0 && h('p', null, 'Rows with a problem are not imported. You can correct them and import the file again.'),
+      plan.rows.count('problem') > 0 &&
+        h('p', null, 'Rows with a problem are not imported. You can correct them and import the file again.'),
     ],
   );
 }
@@ -218,12 +253,20 @@ function ApplyStep({ kind, plan, onClose }: StepProps & { readonly plan: Plan })
   return h(
     Fragment,
     null,
-    h('p', { ref: status, role: 'status', tabIndex: -1 }, isFinished ? `The import has finished. ${result}` : `${formatNumber(done)} of ${formatCount(total, 'row')} done.`),
+    h(
+      'p',
+      { ref: status, role: 'status', tabIndex: -1 },
+      isFinished ? `The import has finished. ${result}` : `${formatNumber(done)} of ${formatCount(total, 'row')} done.`,
+    ),
     isFinished
       ? [work.failures.count('problem') > 0 && h(RowTable, { rows: work.failures }), kind.nextStep?.(plan)]
       : [
           h('progress', { max: total, value: done, 'aria-label': 'Import' }),
-          h('p', { class: 'muted' }, 'Closing this dialog stops the import. To finish it later, import the same file again.'),
+          h(
+            'p',
+            { class: 'muted' },
+            'Closing this dialog stops the import. To finish it later, import the same file again.',
+          ),
         ],
     h(ErrorNotice, { error }),
     h(

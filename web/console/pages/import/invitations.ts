@@ -34,12 +34,15 @@ export function Invitations({ rows }: { readonly rows: RowStore }): VNode<any> {
       next.done += batch.length;
       next.made += answer.invitations.length;
       next.kept += answer.kept;
-      next.isLocal ||= answer.invitations.some(({ url }) => /^\w+:\/\/(?:localhost|127\.0\.0\.1|\[::1\])[:/]/.test(url));
+      next.isLocal ||= answer.invitations.some(({ url }) =>
+        /^\w+:\/\/(?:localhost|127\.0\.0\.1|\[::1\])[:/]/.test(url),
+      );
       setState({ ...next });
     }
 
     // Without a byte order mark, Excel does not read the file as UTF-8.
-    if (next.made > 0) saveFile('invitations.csv', new Blob(['\ufeff', next.header, ...next.parts], { type: 'text/csv' }));
+    if (next.made > 0)
+      saveFile('invitations.csv', new Blob(['\ufeff', next.header, ...next.parts], { type: 'text/csv' }));
   };
   const changeReplace = (isOn: boolean): void => {
     setReplace(isOn);
@@ -51,7 +54,11 @@ export function Invitations({ rows }: { readonly rows: RowStore }): VNode<any> {
   return h(
     Fragment,
     null,
-    h('p', null, 'Each person without a password needs an invitation: a link that works once, within 7 days. Give each link only to its owner.'),
+    h(
+      'p',
+      null,
+      'Each person without a password needs an invitation: a link that works once, within 7 days. Give each link only to its owner.',
+    ),
     (kept > 0 || replace) &&
       h(CheckField, {
         label: 'Replace earlier invitations',
@@ -71,6 +78,10 @@ export function Invitations({ rows }: { readonly rows: RowStore }): VNode<any> {
         kept > 0 && ` Invited earlier, and not included: ${formatNumber(kept)}.`,
       ),
     isLocal &&
-      h(Notice, { tone: 'warning' }, 'These links open only on this computer. Enter the public URL under Settings, and then replace them.'),
+      h(
+        Notice,
+        { tone: 'warning' },
+        'These links open only on this computer. Enter the public URL under Settings, and then replace them.',
+      ),
   );
 }

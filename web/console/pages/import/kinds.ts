@@ -13,7 +13,10 @@ import { Invitations } from './invitations.ts';
 const schemes = [
   { value: '', label: 'Detect' },
   { value: 'PLAIN', label: 'Plain text' },
-  ...['CRYPT', 'SHA', 'SHA256', 'SHA512', 'SSHA', 'SSHA256', 'SSHA512', 'PBKDF2'].map((value) => ({ value, label: `${value} hashes` })),
+  ...['CRYPT', 'SHA', 'SHA256', 'SHA512', 'SSHA', 'SSHA256', 'SSHA512', 'PBKDF2'].map((value) => ({
+    value,
+    label: `${value} hashes`,
+  })),
 ];
 
 export const importAccounts = (mayInvite: boolean): Promise<void> =>
@@ -40,7 +43,11 @@ export const importAccounts = (mayInvite: boolean): Promise<void> =>
     nextStep: ({ rows }) =>
       mayInvite
         ? h(Invitations, { rows })
-        : h('p', null, 'Your role cannot invite people. For those without a password, a server admin can import the same file and download the invitations.'),
+        : h(
+            'p',
+            null,
+            'Your role cannot invite people. For those without a password, a server admin can import the same file and download the invitations.',
+          ),
   });
 
 export const importMembers = (address: string): Promise<void> =>
@@ -53,7 +60,10 @@ export const importMembers = (address: string): Promise<void> =>
     fields: { replace: { label: 'Remove members that are not in the file', input: { type: 'checkbox' } } },
     batchRows: 500,
     async store(rows) {
-      const change = rows[0]!.action === 'remove' ? { remove: rows.map((row) => row.address) } : { add: rows.map(({ entry }) => entry) };
+      const change =
+        rows[0]!.action === 'remove'
+          ? { remove: rows.map((row) => row.address) }
+          : { add: rows.map(({ entry }) => entry) };
       const { results } = await call('group-import', { address, ...change });
       return results.map((result) => ('problem' in result ? result.problem.split(' Fix: ')[0] : undefined));
     },

@@ -46,14 +46,27 @@ export function RowTable({ rows }: { readonly rows: RowStore }): VNode<any> {
     null,
     h(Tabs, { label: 'Totals', value: tab, options: [{ value: '', label: 'All' }, ...totals], onChange: setTab }),
     loaded(load, (page) =>
-      table({ label: 'Rows', columns, rows: page, keyOf: (row) => page.indexOf(row), empty: h('p', null, 'There are no rows to import.') }),
+      table({
+        label: 'Rows',
+        columns,
+        rows: page,
+        keyOf: (row) => page.indexOf(row),
+        empty: h('p', null, 'There are no rows to import.'),
+      }),
     ),
     pager(paging, skip + pageRows < rows.count(...wanted) ? skip + pageRows : null),
   );
 }
 
-export function columnFields(plan: Plan, choices: ColumnChoices, onChange: (choices: ColumnChoices) => void): VNode<any>[] {
-  const options = [...plan.meanings.map(({ name, label }) => ({ value: name, label })), { value: 'ignored', label: 'Do not import' }];
+export function columnFields(
+  plan: Plan,
+  choices: ColumnChoices,
+  onChange: (choices: ColumnChoices) => void,
+): VNode<any>[] {
+  const options = [
+    ...plan.meanings.map(({ name, label }) => ({ value: name, label })),
+    { value: 'ignored', label: 'Do not import' },
+  ];
   return plan.columns.map(({ number, header, meaning, needsChoice }) => {
     const value = choices[number] ?? (needsChoice ? '' : meaning);
     return h(SelectField, {

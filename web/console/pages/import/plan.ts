@@ -58,11 +58,15 @@ interface PlanRequest {
 }
 
 export async function loadPlan({ endpoint, args, file, signal, onProgress }: PlanRequest): Promise<Plan> {
-  if (file.size > fileBytesMax) throw new Error('The file is larger than 32 MB. Split it, or delete the columns that you do not need.');
+  if (file.size > fileBytesMax)
+    throw new Error('The file is larger than 32 MB. Split it, or delete the columns that you do not need.');
   // A browser refuses to read a file that was saved again after it was chosen.
-  await file.slice(0, 1).arrayBuffer().catch(() => {
-    throw new Error('The file has changed. Choose it again.');
-  });
+  await file
+    .slice(0, 1)
+    .arrayBuffer()
+    .catch(() => {
+      throw new Error('The file has changed. Choose it again.');
+    });
 
   const response = await postFile(endpoint, args, file, signal);
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();

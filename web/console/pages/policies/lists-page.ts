@@ -62,10 +62,7 @@ const columns: readonly Column<Entry>[] = [
 
 const ownerOf = (domain: string | null): { domain?: string } => (domain === null ? {} : { domain });
 
-async function store(
-  { list, domain }: Target,
-  entries: Args<'block-add'>['entries'],
-): Promise<void> {
+async function store({ list, domain }: Target, entries: Args<'block-add'>['entries']): Promise<void> {
   let added = 0;
   let warning: string | null = null;
   for (let at = 0; at < entries.length; at += entriesPerCall) {

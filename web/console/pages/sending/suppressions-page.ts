@@ -173,7 +173,10 @@ export function SuppressionsPage(): VNode<any> {
     {
       title: 'Suppressions',
       description: 'Addresses that get no API or bulk mail, from one sender or from all.',
-      actions: may('suppression-add') && [h(Button, { onClick: () => importSuppressions(sender, reasons).then(() => onSearch(search)) }, 'Import file'), h(Button, { kind: 'primary', onClick: add }, 'Add addresses')],
+      actions: may('suppression-add') && [
+        h(Button, { onClick: () => importSuppressions(sender, reasons).then(() => onSearch(search)) }, 'Import file'),
+        h(Button, { kind: 'primary', onClick: add }, 'Add addresses'),
+      ],
     },
     h(Card, null, h(SearchForm, { search, isLimited, onSearch })),
     h(
