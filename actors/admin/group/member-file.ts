@@ -70,8 +70,8 @@ const meanings = {
     label: 'Address',
     headers: [
       anyOf('member(e?mail|(primary)?smtp)(address)?'),
-      primaryHeaders,
       anyOf(mailHeaders, '(member)?e?mails subscribere?mail'),
+      primaryHeaders,
       otherMailHeaders,
       anyOf('externalemailaddress'),
       proxyHeaders,
@@ -90,8 +90,8 @@ const meanings = {
   group: {
     label: 'Group',
     headers: [
-      anyOf('(distribution|mailing)?(group|list|dl)(e?mail(address)?|(primary)?(smtp)?address) fqdnlistname'),
-      anyOf('(distribution|mailing)?(group|list|dl)(s|(display)?name)? listid gruppe groupe verteiler liste'),
+      anyOf('(distribution|mailing|parent)?(group|list|dl)(e?mail(address)?|(primary)?(smtp)?address) fqdnlistname'),
+      anyOf('(distribution|mailing|parent)?(group|list|dl)(s|(display)?name)? listid gruppe groupe verteiler liste'),
     ],
   },
   status: {
@@ -101,7 +101,11 @@ const meanings = {
         '(group|member|subscription|email|delivery)?status (is)?(active|enabled|subscribed) (member|group)role emailpreference delivery(mode|settings?)? reception',
       ),
     ],
-    vague: { headers: anyOf('role state type subscription'), values: anyOf(...Object.values(stateValues)) },
+    // Under these headers, "Editor" can be a job and "None" can stand for an empty cell.
+    vague: {
+      headers: anyOf('role state type subscription'),
+      values: new RegExp(`^(?!editor|none)${anyOf(...Object.values(stateValues)).source}`),
+    },
     repeats: 'all',
   },
   optOut: {
@@ -167,7 +171,11 @@ export function openMembers(lines: Iterable<string>, options: MemberOptions): Ta
     spellChecked: ['status', 'group'],
     decisiveHeaders: anyOf(decisiveHeaders, 'unsub.* donot.* groupid (membership|account|list)status'),
     decisiveValues,
-    isDecisive: (value) => namesGroup(value, group),
+    conditionHeaders: anyOf('.*consent opt(ed)?in accepts(email)?marketing'),
+    isDecisive: (value, header) =>
+      namesGroup(value, group) ||
+      (header === 'role' && value === 'editor') ||
+      (header === 'subscription' && /^none$/i.test(value)),
     isKey: isBareAddress,
     // Lines with equally many addresses can be pairs of a group and a member.
     isTable: (rows) =>
@@ -239,7 +247,7 @@ function stateOf(text: string): keyof typeof stateValues | undefined {
   return states.find(({ values }) => values.test(spelling))?.state;
 }
 
-function memberOf({ value, values }: Row<Column>, seen: Seen): Outcome<MemberEntry> {
+function memberOf({ value, values, header }: Row<Column>, seen: Seen): Outcome<MemberEntry> {
   const person = personOf(value('address'));
   const address = person.address.slice(0, 1_000);
   if (address === '') return { problem: 'It has no address.' };
@@ -252,6 +260,8 @@ function memberOf({ value, values }: Row<Column>, seen: Seen): Outcome<MemberEnt
   if (unknown !== undefined)
     return { problem: `The status "${unknown}" is unknown. Write active, bouncing or unsubscribed.` };
   if (found.includes('outsider')) return { skipped: 'Its role or status is not that of a member.' };
+  if (found.includes('owner') && /^(?:list_id|fqdn_listname)$/i.test(header('group') ?? ''))
+    return { skipped: 'It is an owner, who gets no posts in Mailman. Name the owners in the settings of the group.' };
 
   // Mailman 2 writes [B] for delivery that was disabled after bounces.
   for (const mark of values('optOut').filter(isMarked)) found.push(mark === '[B]' ? 'bouncing' : 'unsubscribed');

@@ -265,6 +265,9 @@ function* plainResults(lines: Lookahead<string>, options: SenderOptions): Genera
   }
 }
 
+const commentHeading =
+  /^#+ ?((?:blocked|allowed|safe|trusted)(?: senders| domains)?|(?:black|block|white|allow) ?list):?$/i;
+
 /** Only Postfix continues a line with white space. Elsewhere the text after # is a note. */
 function* entryLines({ head, all }: Lookahead<string>): Generator<LogicalLine> {
   const isContent = (text: string): boolean => !/^(?:#|;\s|\/\/|```|[-=_,;|"\s]*$)/.test(text.trim());
@@ -277,10 +280,11 @@ function* entryLines({ head, all }: Lookahead<string>): Generator<LogicalLine> {
   for (const written of all) {
     line++;
     const visible = written.replace(/[\u200b\ufeff]/g, '');
-    if (!isContent(visible)) continue;
+    const heading = isAccessTable ? undefined : commentHeading.exec(visible.trim())?.[1];
+    if (heading === undefined && !isContent(visible)) continue;
 
     // Long runs of separators would make the patterns for entries slow.
-    const short = visible.trim().replace(/[\s,;|]{40,}/g, '\t');
+    const short = heading ?? visible.trim().replace(/[\s,;|]{40,}/g, '\t');
     const text = isAccessTable ? (logicalLines([short])[0]?.text ?? '') : short;
     if (pending !== null && isAccessTable && visible.search(/\S/) > margin && pending.text.length < rowCharactersMax) {
       pending.text += ` ${text}`;

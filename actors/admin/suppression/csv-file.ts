@@ -56,7 +56,7 @@ const reasons = suppressionReasons.map((reason) => ({ reason, values: anyOf(reas
 const meanings = {
   address: {
     label: 'Address',
-    headers: [primaryHeaders, anyOf(mailHeaders, 'address(es)? emails emailaddresses recipient'), otherMailHeaders],
+    headers: [anyOf(mailHeaders, 'address(es)? emails emailaddresses recipient'), primaryHeaders, otherMailHeaders],
   },
   reason: {
     label: 'Reason',
@@ -107,6 +107,8 @@ export function openSuppressions(
       decisiveHeaders,
       '(group|list)(id|name)? scope from sender(address|email) active enabled (un)?subscribed',
     ),
+    // In Postmark, it is the recipient that is inactive.
+    conditionHeaders: anyOf('inactive blocked suppressed'),
     decisiveValues: anyOf(
       inactiveValues,
       reasonValues.unsubscribe,

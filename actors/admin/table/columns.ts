@@ -5,11 +5,11 @@
  */
 import type { OperationError } from '../../../runtime/base/errors.ts';
 import { nearest } from '../../../runtime/base/suggest.ts';
-import type { BadLine } from '../csv-rows.ts';
+import { type BadLine, truthOf } from '../csv-rows.ts';
 import { parseCsvTime } from '../suppression/csv-time.ts';
 import type { Grid } from './layout.ts';
 import type { ColumnChoices } from './shapes.ts';
-import { anyOf, descriptiveHeaders, spellingOf, truthValues } from './words.ts';
+import { anyOf, descriptiveHeaders, isMarked, spellingOf, truthValues } from './words.ts';
 
 export interface Meaning {
   readonly label: string;
@@ -29,6 +29,10 @@ export interface ColumnRules<Name extends string> {
   /** A header that looks like a misspelling of one of these refuses the file. */
   readonly spellChecked: readonly Name[];
   readonly decisiveHeaders: RegExp;
+  /** Columns that must say no or be empty, also in a complete export of a directory. */
+  readonly unsupportedHeaders?: RegExp;
+  /** Columns that must say yes in every row. */
+  readonly conditionHeaders?: RegExp;
   readonly decisiveValues: RegExp;
   /** Recognises further decisive values as they are written. */
   readonly isDecisive?: (value: string, headerSpelling: string) => boolean;
@@ -58,14 +62,15 @@ interface Column<Name> {
   meaning: Name | 'ignored';
   isChosen: boolean;
   /** The values that refuse the file. */
-  watch: 'none' | 'decisive' | 'any';
+  watch: 'none' | 'decisive' | 'marked' | 'notYes' | 'any';
   doubt: string | null;
 }
 
 /** A complete export of Exchange, Entra or GAM has up to hundreds of properties. Those that decide have a meaning. */
 const directoryHeaders = anyOf('primarysmtpaddress userprincipalname primaryemail');
 const directoryColumnsMin = 15;
-const isProperty = (header: string): boolean => /^(?!account)[\w.]+$/i.test(header) && /.[A-Z.]/.test(header);
+const isProperty = (header: string): boolean =>
+  /^(?!account|employ.*status)[\w.]+$/i.test(header) && /.[A-Z.]/.test(header);
 
 const titleOf = ({ header, number }: Column<string>): string => (header === '' ? `${number}` : `"${header}"`);
 
@@ -113,9 +118,9 @@ export class Columns<Name extends string> {
 
   /** @throws {OperationError} if a column without a meaning has a decisive value */
   check(line: number, cells: readonly string[]): void {
-    for (const [at, value] of cells.entries()) {
-      const column = this.all[at];
-      if (column === undefined || value === '') continue;
+    for (const [at, column] of this.all.entries()) {
+      const value = cells[at] ?? '';
+      if (value === '' && column.watch !== 'notYes') continue;
       column.doubt = this.#doubtOf(column, value);
       if (column.doubt !== null) throw this.#doubts(line)!;
     }
@@ -187,14 +192,16 @@ export class Columns<Name extends string> {
     for (const column of known.get(undefined) ?? []) {
       const { header, spelling, sample } = column;
       if (header === '' || this.#assignVague(column)) continue;
-      if (descriptiveHeaders.test(spelling) || (isDirectory && isProperty(header))) continue;
+
+      if (rules.unsupportedHeaders?.test(spelling)) column.watch = 'marked';
+      else if (rules.conditionHeaders?.test(spelling) && sample.length > 0) column.watch = 'notYes';
+      if (column.watch !== 'none' || descriptiveHeaders.test(spelling) || (isDirectory && isProperty(header))) continue;
 
       column.watch = rules.decisiveHeaders.test(spelling) ? 'any' : 'decisive';
       if (this.#similarTo(column) !== null) column.doubt = `the unknown column "${header}"`;
       else if (
         sample.some((value) => value !== '0') &&
-        sample.every((value) => /^(?:[01](?:\.0)?|[ynxtf✓])$/i.test(value)) &&
-        spelling !== 'gender'
+        sample.every((value) => /^(?:[01](?:\.0)?|[ynxtf✓])$/i.test(value))
       )
         column.doubt = `the column "${header}", which marks some rows and may change what they mean`;
     }
@@ -228,13 +235,20 @@ export class Columns<Name extends string> {
   }
 
   #similarTo({ spelling }: Column<Name>): string | null {
-    return /^(?:gender|score|season|region)$/.test(spelling) ? null : nearest(spelling, this.#rules.spellChecked);
+    return /^(?:score|season)$/.test(spelling) ? null : nearest(spelling, this.#rules.spellChecked);
   }
 
   /** Shows a value only if it is a known word or a date, because another one can be a password. */
   #doubtOf(column: Column<Name>, value: string): string | null {
     if (column.watch === 'none') return null;
+    if (column.watch === 'marked')
+      return isMarked(value) ? `the column ${titleOf(column)}, with a setting that the import would lose` : null;
+    if (column.watch === 'notYes')
+      return truthOf(value) === true ? null : `the column ${titleOf(column)}, which does not say yes in every row`;
     if (column.watch === 'any') return `the column ${titleOf(column)}, which may change what a row means`;
+
+    // ON is Ontario.
+    if (value === 'ON' && column.spelling.startsWith('state')) return null;
 
     const spelling = spellingOf(value);
     const { decisiveValues, isDecisive } = this.#rules;

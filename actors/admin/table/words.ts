@@ -37,7 +37,7 @@ export const blockedSignInHeaders = 'block(credential|signin) signinblocked acco
 export const typeHeaders = '(user|account|mailbox|member|object|recipient)type(details)?';
 
 /** A value under such a header decides whether, where or how long a row applies. */
-export const decisiveHeaders = `action operation .*expir.* .*until valid(to|from) enddate ablauf.* gultig.* remove delete exclude skip
+export const decisiveHeaders = `action operation .*expir.* .*until valid(to|from) end(date)? left(on|at) (leaving|exit|termination)date ablauf.* gultig.* remove delete exclude skip
   (is)?(suspended|disabled|inactive|banned|blocked|locked) gesperrt aktiv`;
 
 /** Such a value says that a row is not in force. */
@@ -48,12 +48,15 @@ export const truthValues = anyOf('true false yes no on off ja nein wahr falsch o
 
 /** Columns whose values can look decisive, but only describe a person or a preference. */
 export const descriptiveHeaders = anyOf(
-  `[ug]?id (user|domain|object)id # no nr index .*count (job|employee)?title position department company city country.* .*location
+  `[ug]?id (user|domain|object)id # no nr index .*(?<!ac)count (job|employee)?title position department company city country.* .*location
   .*language locale (first|middle|last|sur)name .*initials? floor.* join(year|month|day|hour|minute|second) (created|modified|updated)(at)?
   2sv.* changepasswordatnext.* advancedprotection.* passwordneverexpires strongpasswordrequired lastpasswordchange.* dirsyncenabled
   directorysynced onpremisessyncenabled hiddenfrom.* isvalid multiplebookings hide ack notmetoo nodupes plain`,
+  `description home(dir)? maildir mailboxpathprefix (custom)?attributes is(licensed|(delegated)?admin|en(rolled|forced)in2sv) agreedtoterms
+  sex gender province region children paid vip vegetarian volunteer private renewal(date)? (gmt|dst)off cc memberrating unsub(campaign|reason).*
+  hits attempts opens clicks reported canactivate dumpavailable`,
 );
 
 /** Reads a column that marks some rows, with a truth value, a date or an x. */
 export const isMarked = (text: string): boolean =>
-  !/^(?:|0(?:\.0+)?|f|false|n|no|off|nein|falsch|non|faux|none|never|null|n\/a|-|0000-00-00.*)$/i.test(text);
+  !/^(?:|0(?:\.0+)?|f|false|n|no|off|nein|falsch|non|faux|none|never|null|n\/a|-|\{\}|0000-00-00.*)$/i.test(text);

@@ -161,7 +161,7 @@ void test('CSV is read as spreadsheets and SQL clients save it', () => {
   ]) {
     assert.deepEqual(read(text).accounts, expected, text);
   }
-  assert.match(read('user,password\na,secret\nTotal,').warnings.join(), /^line 3 has no password/);
+  assert.match(read('user,password\na,secret\ntotal,').warnings.join(), /^line 3 has no password/);
   assert.equal(read('user,phone\na,"1\n2"', { ignoredColumns: ['Phone'] }).accounts.length, 1);
 });
 

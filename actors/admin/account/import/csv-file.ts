@@ -111,7 +111,7 @@ type Column = keyof typeof meanings;
 
 function kindOf<Result>(read: (row: Row<Column>) => Outcome<Result>): TableKind<Column, Result> {
   let hasAliases = false;
-  let hasDomains = false;
+  let previous = '';
   return {
     badLine,
     meanings,
@@ -121,15 +121,18 @@ function kindOf<Result>(read: (row: Row<Column>) => Outcome<Result>): TableKind<
       decisiveHeaders,
       '.*(passw|pwd|kennwort|motdepasse|contrasena|hash).* pw secret quota.* domainname newprimaryemail forward.*',
     ),
+    unsupportedHeaders: anyOf(
+      'forward(ing)?((smtp|email)?address|email|to|enabled) redirect(to)? goto (litigation|legal)hold(enabled)? inplaceholds',
+      '(temp(orary)?|new|user)password employeeleavedatetime',
+    ),
     decisiveValues: anyOf(inactiveValues, ...otherTypeValues, 'blocked locked'),
     isKey: isBareAddress,
     isTable: () => true,
     readRow(row) {
       const written = row.value('address') || row.value('user');
-      if (hasDomains && /^(?:total|sum|summe)$/i.test(written))
-        return [{ skipped: 'It is the total of a spreadsheet.' }];
+      if (isTotal(row, written, previous)) return [{ skipped: 'It is the total of a spreadsheet.' }];
 
-      hasDomains ||= written.includes('@');
+      previous = written;
       hasAliases ||= row.value('address').includes('smtp:');
       return [read(row)];
     },
@@ -137,6 +140,12 @@ function kindOf<Result>(read: (row: Row<Column>) => Outcome<Result>): TableKind<
       hasAliases ? ['Only the primary address of each account is imported. Add the others as aliases.'] : [],
   };
 }
+
+/** A user can be called Sum. A total has no name or password, and is written differently from the user above it. */
+const isTotal = ({ value }: Row<Column>, user: string, previous: string): boolean =>
+  /^(?:(?:grand |sub)?totals?|sum|summe|gesamt):?$/i.test(user) &&
+  !/\p{L}/u.test(value('name') + value('lastName') + value('password') + value('passwordHash')) &&
+  (previous.includes('@') || (/^[A-Z]/.test(user) && /^[a-z]/.test(previous)));
 
 export const hasCsvHeader = (lines: readonly string[], options: TableOptions): boolean =>
   hasHeader(
@@ -167,7 +176,6 @@ export function* readCsvFile(lines: Iterable<string>, options: ReadOptions): Gen
     const outcome = outcomeOf(row, options);
     if (!('entry' in outcome)) return outcome;
     if (row.value('quota') !== '') options.onQuota(row.value('quota'), row.line);
-    // This also points out a row that is no account, such as "Total".
     if ((row.header('password') ?? row.header('passwordHash')) !== null) warnIfNoPassword(outcome.entry, options);
     return outcome;
   });

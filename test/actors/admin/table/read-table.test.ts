@@ -41,6 +41,9 @@ function read(kind: Kind, text: string, choices: ColumnChoices = {}): string {
   return shown.join('; ').replaceAll('@x.test', '');
 }
 
+/** Makes a header row as wide as that of a complete export. */
+const wide = Array.from({ length: 15 }, (_, at) => `,CustomAttribute${at}`).join('');
+
 const files: readonly (readonly [Kind, source: string, text: string, expected: string])[] = [
   [
     'accounts',
@@ -174,7 +177,53 @@ const files: readonly (readonly [Kind, source: string, text: string, expected: s
     'Email,Status,Deleted at\na@x.test,unsubscribed,\nb@x.test,bounced,2026-03-14',
     'a/unsubscribe; skipped',
   ],
+  ['accounts', 'user names with a total', 'user,domain,quota\na,x.test,2048\nTotal,x.test,2048', 'a/2048; skipped'],
+  ['accounts', 'a user called Sum', 'user,domain,password\na@x.test,,\nsum,x.test,secret', 'a; sum/secret'],
+  ['accounts', 'a mail database', 'email,maildir,description\nguest@x.test,guest,shared', 'guest'],
+  ['accounts', 'GAM, without forwards', 'primaryEmail,isAdmin,forwardEnabled\na@x.test,False,False', 'a'],
+  [
+    'members',
+    'Mailchimp',
+    'Email Address,GMTOFF,CC,UNSUB_TIME,UNSUB_REASON\na@x.test,1,no,2020-01-01,NORMAL',
+    'a/unsubscribed',
+  ],
+  ['members', 'a club', 'Email,Sex,State,Paid,Consent\na@x.test,F,ON,no,yes', 'a'],
+  ['members', 'a sheet with job titles', 'Email,Role,Type\na@x.test,Editor,None', 'a'],
+  ['members', 'a sheet with two addresses', 'Email,Primary Email\na@x.test,b@x.test', 'a'],
+  ['members', 'the owners of Mailman 3', 'list_id,email,role\nboard.x.test,a@x.test,owner', 'skipped'],
+  [
+    'members',
+    'several complete groups',
+    `PrimarySmtpAddress,ParentGroup${wide}\na@x.test,Board\nb@x.test,Sales`,
+    'a; skipped',
+  ],
+  ['senders', 'sections under comments', '# Safe senders\na@x.test\n# Blocked senders\nb@x.test', 'skipped; b'],
+  ['senders', 'a sheet with counts', 'Sender,Hits,Reported\na@x.test,1,yes', 'a'],
+  ['suppressions', 'Postmark', 'Email,Type,Inactive,CanActivate\na@x.test,HardBounce,True,True', 'a/bounce'],
 ];
+
+for (const [kind, header, harmless, decisive] of [
+  ['accounts', 'ForwardingSmtpAddress', '', 'smtp:a@y.test'],
+  ['accounts', 'LitigationHoldEnabled', 'False', 'True'],
+  ['accounts', 'InPlaceHolds', '{}', 'UniH7d'],
+  ['accounts', 'TempPassword', '', 'secret'],
+  ['accounts', 'EmployeeStatus', 'Active', 'Terminated'],
+  ['accounts', 'goto', '', 'b@x.test'],
+  ['accounts', 'Shared account', '', 'yes'],
+  ['members', 'Left on', '', '2020-01-01'],
+  ['members', 'Newsletter consent', 'yes', 'nee'],
+  ['members', 'Consent', 'yes', ''],
+  ['senders', 'Account', '', 'bob'],
+  ['suppressions', 'Inactive', 'True', 'False'],
+] as const) {
+  void test(`"${header}" refuses a file of ${kind} only if it changes a row`, () => {
+    for (const others of ['', `,UserPrincipalName${wide}`]) {
+      const text = `Email,${header}${others}\na@x.test,${harmless}`;
+      assert.equal(read(kind, text), 'a');
+      assert.throws(() => read(kind, `${text}\nb@x.test,${decisive}`), new RegExp(header));
+    }
+  });
+}
 
 for (const [kind, source, text, expected] of files) {
   void test(`${kind} from ${source}`, () => assert.equal(read(kind, text), expected));
