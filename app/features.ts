@@ -34,6 +34,7 @@ const modules = await Promise.all([
   import('./features/tracking.ts'),
   import('./features/suppression.ts'),
   import('./features/webhooks.ts'),
+  import('./features/move-in.ts'),
   import('./features/ip-pools.ts'),
   import('./features/ses.ts'),
   import('./features/logs.ts'),

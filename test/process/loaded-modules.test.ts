@@ -16,6 +16,7 @@ const toleranceOf = (count: number): number => 5 + 0.03 * count;
 /** Code of features that are off or unused, which no thread may load. */
 const unused = [
   'actors/admin/backup/backup-admin.ts',
+  'actors/admin/move-in/runner.ts',
   'actors/admin/rule/',
   'actors/admin/sendmail/pickup.ts',
   'actors/admin/webhook/webhook-admin.ts',

@@ -103,6 +103,14 @@ export const consolePages: readonly ConsolePage[] = [
     load: async () => (await import('./pages/mail/dmarc-page.ts')).DmarcPage,
   },
   {
+    path: 'move-in',
+    title: 'Move in',
+    icon: 'archive',
+    group: 'Mail',
+    needs: 'move-list',
+    load: async () => (await import('./pages/move-in/moves-page.ts')).MovesPage,
+  },
+  {
     path: 'rules',
     title: 'Rules',
     help: 'mail/rules.md',

@@ -36,6 +36,10 @@ export function holds({ permissions }: Pick<Rights, 'permissions'>, permission: 
   return permissions === 'all' || (permission !== 'signIn.write' && permissions.includes(permission));
 }
 
+/** Returns true when the node may connect to a private address that this operator has named. */
+export const reachesPrivateNetworks = ({ permissions, domains }: Rights): boolean =>
+  permissions === 'all' && domains === null;
+
 /** Returns true when `giver` has every permission and every domain of `given`. No operator may give out more than that. */
 export function covers(giver: Rights, given: Rights): boolean {
   const hasPermissions =

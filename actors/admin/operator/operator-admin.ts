@@ -7,6 +7,7 @@ import { clusterSettings } from '../../base/settings/protocol.ts';
 import { readablePassword } from '../account/account-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
+import { stopMovesStartedBy } from '../move-in/holdings.ts';
 import { disableWebhooksSetBy } from '../webhook/holdings.ts';
 import { badOperatorPassword, managedByProvider, sessionRequired } from './codes.ts';
 import { managedOperator, operatorNamed, requireAccessControl, requireGrantable, unchanged } from './rights.ts';
@@ -139,7 +140,10 @@ export const operatorRemove = adminRow({
   async run(context, { name }): Promise<ListedOperator & { readonly notes?: readonly string[] }> {
     const { operator } = await managedOperator(context, name);
     // First, so that an interrupted removal can be repeated.
-    const notes = await disableWebhooksSetBy(context, operator.name);
+    const notes = [
+      ...(await disableWebhooksSetBy(context, operator.name)),
+      ...(await stopMovesStartedBy(context, operator.name)),
+    ];
     const removed = await ask(context, clusterOperators, { kind: 'remove', ...unchanged(operator) });
     return { ...listed(removed), ...(notes.length > 0 && { notes }) };
   },

@@ -20,7 +20,7 @@ const generalErrors = ['notAllowed', 'classifierOff', 'featureOff', 'unknownComm
 
 /** Returns a failure instead of throwing it, because the mail is imported all the same. */
 export async function trainFromMailbox(
-  cli: Cli,
+  cli: { readonly node: Pick<Cli['node'], 'call'> },
   address: string,
   readFromUid: number | null = null,
 ): Promise<Training> {

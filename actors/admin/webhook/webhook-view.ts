@@ -1,6 +1,6 @@
 /** What a caller may see of a webhook, and the rights that go with a URL which the caller sets. */
 import type { Caller } from '../access/caller.ts';
-import { holds } from '../access/roles.ts';
+import { holds, reachesPrivateNetworks } from '../access/roles.ts';
 import { noSuchWebhook } from '../../tracking/webhooks/codes.ts';
 import {
   type Destination,
@@ -18,7 +18,7 @@ export async function destinationOf(context: AdminContext, url: string): Promise
   const { caller } = context;
   return {
     url,
-    allowsPrivate: caller.permissions === 'all' && caller.domains === null,
+    allowsPrivate: reachesPrivateNetworks(caller),
     includesSubjects: holds(caller, 'mail.read'),
     ...(caller.domains === null ? {} : { domains: caller.domains }),
     ...(caller.kind === 'operator' && (await isFeatureOn(context, '0.2.0')) && { operator: caller.name }),

@@ -13,6 +13,7 @@ import { importTasks } from './month/imports.ts';
 import { mailFlowTasks } from './month/mail-flow.ts';
 import { heldMailTasks } from './month/held-mail.ts';
 import { colleagueTasks } from './month/colleagues.ts';
+import { moveInTasks } from './month/move-in.ts';
 import { check, type Office, startOffice, type Task } from './month/office.ts';
 import { overviewTasks } from './month/overview.ts';
 import { peopleTasks } from './month/people.ts';
@@ -34,6 +35,7 @@ const tasks: readonly Task[] = [
   ...overviewTasks,
   ...recoveryTasks,
   ...colleagueTasks,
+  ...moveInTasks,
 ];
 
 const month = [

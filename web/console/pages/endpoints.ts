@@ -60,6 +60,7 @@ import type { spamListSet, spamLists } from '../../../actors/admin/spam/lists-ad
 import type * as spam from '../../../actors/admin/spam/spam-admin.ts';
 import type { traceAdmin } from '../../../actors/admin/status/trace.ts';
 import type * as suppression from '../../../actors/admin/suppression/suppression-admin.ts';
+import type * as move from '../../../actors/admin/move-in/move-admin.ts';
 import type * as webhook from '../../../actors/admin/webhook/webhook-admin.ts';
 import { admin, ApiError, exchange } from '../../common/api.ts';
 import { fixInConsole, withClickPaths } from '../click-paths.ts';
@@ -156,6 +157,13 @@ interface Endpoints {
   'mailbox-summary': typeof mailbox.mailboxSummary;
   'mailbox-undelete': typeof mailboxUndelete;
   'mailbox-undelete-preview': typeof mailboxUndeletePreview;
+  'move-list': typeof move.moveList;
+  'move-remove': typeof move.moveRemove;
+  'move-run': typeof move.moveRun;
+  'move-show': typeof move.moveShow;
+  'move-start': typeof move.moveStart;
+  'move-stop': typeof move.moveStop;
+  'move-test': typeof move.moveTest;
   'operator-add': typeof operator.operatorAdd;
   'operator-list': typeof operator.operatorList;
   'operator-remove': typeof operator.operatorRemove;

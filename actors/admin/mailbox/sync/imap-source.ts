@@ -75,27 +75,32 @@ function replyOf({ response, responseText = '' }: ImapFlowError): string {
 /** @throws {OperationError} `sourceCertificate`, `sourceTls`, `sourceLoginFailed`, `sourceThrottled` or `sourceUnreachable` */
 export async function connect(server: Server, login: Login): Promise<Source> {
   const dial = (): Promise<Connection> => logIn(server, login);
-  return new ImapSource(await dial(), dial, `${server.host}:${server.port}`);
+  return new ImapSource(await dial(), dial, server);
 }
 
 async function logIn(server: Server, login: Login): Promise<Connection> {
-  const { host, port, tls, caPem } = server;
+  const { host, port, tls, caPem, signal } = server;
   const name = server.tlsName ?? host;
   const auth = 'token' in login ? { user: login.user, accessToken: await login.token() } : authOf(login);
+  signal?.throwIfAborted();
   const client = new Connection({
     host,
     port,
     secure: tls === 'implicit',
     ...(tls === 'starttls' ? { doSTARTTLS: true } : {}),
     ...(isIP(name) === 0 ? { servername: name } : {}),
-    tls: { host, rejectUnauthorized: true, ...(caPem === null ? {} : { ca: caPem }) },
+    tls: { host, ...server.dial, rejectUnauthorized: true, ...(caPem === null ? {} : { ca: caPem }) },
     auth,
     clientInfo: { name: 'Ringpost', vendor: false, version: false, 'support-url': false },
     logger: false,
     disableAutoIdle: true,
     disableCompression: true,
     connectionTimeout: 30_000,
+    maxResponseSize: server.responseBytesMax,
   });
+  const close = (): void => client.close();
+  signal?.addEventListener('abort', close);
+  client.once('close', () => signal?.removeEventListener('abort', close));
   // The next command fails and reports it.
   client.on('error', () => undefined);
   try {
@@ -220,14 +225,16 @@ function byPath(listed: readonly ListResponse[]): ReadonlyMap<string, ListRespon
 class ImapSource implements Source {
   readonly #dial: () => Promise<Connection>;
   readonly #where: string;
+  readonly #readBytesMax: number;
   #client: Connection;
   #listed: ReadonlyMap<string, ListResponse> = new Map();
   #opened: { readonly path: string; readonly uidValidity: number } | null = null;
 
-  constructor(client: Connection, dial: () => Promise<Connection>, where: string) {
+  constructor(client: Connection, dial: () => Promise<Connection>, server: Server) {
     this.#client = client;
     this.#dial = dial;
-    this.#where = where;
+    this.#where = `${server.host}:${server.port}`;
+    this.#readBytesMax = server.responseBytesMax ?? Infinity;
   }
 
   async folders(): Promise<readonly SourceFolder[]> {
@@ -258,10 +265,13 @@ class ImapSource implements Source {
       const sizes = new Map(entries.map(({ uid, sizeBytes }) => [uid, sizeBytes]));
       const messages = new Map<number, SourceMessage>();
       const items = { uid: true, source: true, internalDate: true };
+      let readBytes = 0;
       for await (const message of this.#client.fetch([...sizes.keys()].join(','), items, { uid: true })) {
         const { uid, source: bytes, internalDate } = message;
         // RFC 2180 §4.1.3: a server may return NIL or an empty string for a message that was just expunged.
         if (!(bytes instanceof Uint8Array) || (bytes.length === 0 && sizes.get(uid) !== 0)) continue;
+        // The listed sizes were wrong. The rest counts as missing.
+        if ((readBytes += bytes.length) > this.#readBytesMax) continue;
         messages.set(uid, { bytes, dateMs: internalDate instanceof Date ? internalDate.getTime() : null });
       }
       return messages;

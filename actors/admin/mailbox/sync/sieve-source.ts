@@ -90,7 +90,7 @@ class Session {
 
   constructor(server: Server) {
     this.#server = server;
-    this.#socket = this.#watch(connect(server.port, server.host), greetingMsMax);
+    this.#socket = this.#watch(connect({ port: server.port, host: server.host, ...server.dial }), greetingMsMax);
   }
 
   startTls(): void {

@@ -1,5 +1,6 @@
 /** What a sync needs from the server that it copies from. `imap-source.ts` implements it. */
 import { hash } from 'node:crypto';
+import type { LookupFunction } from 'node:net';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 
 export interface Server {
@@ -10,6 +11,12 @@ export interface Server {
   readonly caPem: string | null;
   /** The name that the certificate must have, if it is not `host`. */
   readonly tlsName: string | null;
+  /** Replaces the system's resolver. */
+  readonly dial?: { readonly lookup: LookupFunction; readonly autoSelectFamily: true };
+  /** Closes the IMAP connection, and ends the wait for the next attempt. */
+  readonly signal?: AbortSignal;
+  /** Limits one IMAP response, and the messages of one download together. */
+  readonly responseBytesMax?: number;
 }
 
 export type Login = PasswordLogin | TokenLogin;

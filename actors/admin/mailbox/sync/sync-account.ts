@@ -1,7 +1,6 @@
 /** Copies all folders and scripts of one account. It reconnects after a transient failure on either side, and reports any other. */
 import { type ErrorData, OperationError } from '../../../../runtime/base/errors.ts';
 import { backoffMs, sleep } from '../../../../runtime/base/waiting.ts';
-import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { formatDuration, formatPlural, safeText } from '../../../../runtime/cli/units.ts';
 import { type MappedFolder, mapFolders } from './folder-map.ts';
 import { planFolder } from './folder-plan.ts';
@@ -20,7 +19,7 @@ import { syncState } from './sync-admin.ts';
 import { type AccountRun, FolderSync } from './sync-folder.ts';
 import { type AccountReport, accountReport, type FolderReport, type ScriptCounts } from './sync-report.ts';
 import { ScriptSync } from './sync-scripts.ts';
-import { TargetFolder } from './target.ts';
+import { type SyncClient, TargetFolder } from './target.ts';
 
 /** Waits of 1, 2, 4 and 8 seconds. An attempt that made progress resets the count. */
 const attemptsMax = 5;
@@ -52,7 +51,7 @@ export interface SyncAccount {
 }
 
 export async function syncAccount(
-  cli: Cli,
+  cli: SyncClient,
   { address, login }: SyncAccount,
   options: SyncOptions,
 ): Promise<AccountReport> {
@@ -133,7 +132,7 @@ export async function syncAccount(
     } finally {
       await source?.close();
     }
-    await sleep(cli.clock, waitMs);
+    await sleep(cli.clock, waitMs, server.signal);
   }
 }
 
@@ -178,13 +177,13 @@ async function syncFolders(
   const here = await cli.node.call(syncState, { address });
   const mapped = mapFolders(listed, here);
   for (const name of excluded) {
-    if (!listed.some((folder) => isBelow(folder, name))) run.note(`--exclude ${name} matches no folder.`);
+    if (!listed.some((folder) => isBelow(folder, name))) run.note(`The exclusion ${name} matches no folder.`);
   }
   const isGmail = listed.some(({ isLabel }) => isLabel);
   const allMail = mapped.find(({ source }) => source.specialUse === '\\All');
   if (isGmail && allMail === undefined) {
     run.warn(
-      'Archived mail is not copied, because Gmail hides All Mail. Turn on "Show in IMAP" for it, and repeat the command.',
+      'Archived mail is not copied, because Gmail hides All Mail. Turn on "Show in IMAP" for it, and copy again.',
     );
   }
   for (const folder of mapped.toSorted((a, b) => viewRank(a.source) - viewRank(b.source))) {

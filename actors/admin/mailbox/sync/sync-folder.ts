@@ -5,7 +5,7 @@
  * message of the folder.
  */
 import { hash } from 'node:crypto';
-import type { Cli } from '../../../../runtime/cli/cli-row.ts';
+import { problemOf } from '../../../../runtime/base/errors.ts';
 import { formatPlural } from '../../../../runtime/cli/units.ts';
 import { digestOfBody, type Origin, type SourceUids } from '../../../user-data/mailbox/protocol.ts';
 import type { MappedFolder } from './folder-map.ts';
@@ -13,7 +13,7 @@ import { type FolderPlan, type OriginUpdate, planFolder, sourceOf, storableFlags
 import { isRefusal, type Source, type SourceEntry, type SourceMessage, viewRank } from './source.ts';
 import { adoptUidNext, adoptUids, syncLink, syncState } from './sync-admin.ts';
 import type { Changes, FolderReport } from './sync-report.ts';
-import { batchesOf, type Downloaded, TargetFolder } from './target.ts';
+import { batchesOf, type Downloaded, type SyncClient, TargetFolder } from './target.ts';
 
 const downloadBytesMax = 4 * 1024 * 1024;
 const downloadMessagesMax = 200;
@@ -23,7 +23,7 @@ const messageBytesMax = 255 * 1024 * 1024;
 const roundsMax = 3;
 
 export interface AccountRun {
-  readonly cli: Cli;
+  readonly cli: SyncClient;
   readonly address: string;
   /** The key of the source's host and user. */
   readonly account: string;
@@ -191,7 +191,7 @@ export class FolderSync {
     } catch (error) {
       if (!isRefusal(error)) throw error;
       const messages = new Map<number, SourceMessage>();
-      if (batch.length === 1) this.#failed.set(first.uid, error.message);
+      if (batch.length === 1) this.#failed.set(first.uid, problemOf(error.data));
       else for (const entry of batch) for (const [uid, one] of await this.#download([entry])) messages.set(uid, one);
       return messages;
     }

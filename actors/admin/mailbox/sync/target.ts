@@ -8,6 +8,11 @@ import { syncAppend, syncDigests, syncOrigins, syncRemove, syncUpdate } from './
 
 const appendBytesMax = 1024 * 1024;
 
+/** The command line, or a move that runs inside the node. */
+export interface SyncClient extends Pick<Cli, 'clock'> {
+  readonly node: Pick<Cli['node'], 'call' | 'upload' | 'warnings'>;
+}
+
 export type Downloaded = SourceEntry & SourceMessage;
 
 /** Splits a list into runs within both limits. A larger item gets a run of its own. */
@@ -32,10 +37,10 @@ export function* batchesOf<Item>(
 
 /** One linked folder. */
 export class TargetFolder {
-  readonly #cli: Cli;
+  readonly #cli: SyncClient;
   readonly #of: { readonly address: string; readonly link: string };
 
-  constructor(cli: Cli, address: string, link: string) {
+  constructor(cli: SyncClient, address: string, link: string) {
     this.#cli = cli;
     this.#of = { address, link };
   }

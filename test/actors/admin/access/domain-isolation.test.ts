@@ -315,6 +315,28 @@ void describe('a domain admin', () => {
     for (const [name, args] of requests) assert.equal((await clean(name, args)).error?.code, 'notAllowed', name);
   });
 
+  void test('it moves mail only into its own accounts, and reaches only its own moves', async () => {
+    const move = (address: string) => ({ from: { kind: 'passwords', host: 'old.test' }, passwordList: `${address},x` });
+    for (const address of [other.user, `@${other.domain}`, 'link@alpha.example']) {
+      for (const name of ['move-start', 'move-test'])
+        assert.equal((await clean(name, move(address))).error?.code, 'notAllowed');
+    }
+
+    const foreign = [
+      await world.call(operator('domain-admin', [other.domain]), 'move-start', move(other.user)),
+      await world.call(localCaller, 'move-start', move(own.user)),
+    ];
+    const { id } = (await clean('move-start', move(own.user))).answer;
+    assert.deepEqual(
+      (await clean('move-list', {})).answer.moves.map((each: any) => each.id),
+      [id],
+    );
+    for (const name of ['move-show', 'move-run', 'move-stop', 'move-remove']) {
+      for (const each of foreign) assert.equal((await clean(name, each)).error?.code, 'noSuchMove');
+      assert.equal((await clean(name, { id })).error, undefined);
+    }
+  });
+
   void test('it reaches only the webhooks of its own domain', async () => {
     const url = 'https://hooks.zebra.example/';
     const foreign = await Promise.all(

@@ -77,6 +77,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      operator-add operator-set operator-remove operator-token-create operator-token-revoke role-add role-set role-remove
      operator-session-revoke operator-second-factor-reset`,
   ],
+  ['admin domain-admin', 'move-test move-start move-run move-list move-show move-stop move-remove'],
   ['admin support observer domain-admin', 'webhook-list webhook-show webhook-failures'],
   [
     'admin domain-admin',

@@ -124,6 +124,8 @@ const harmless: Reasons = {
       alerts-silence, alerts-test, impact-dismiss, log-shipping-test, reports-import, directory-dismiss,
       directory-test, spam-check, account-vacation, mailbox-sync-update, mailbox-index-update, webhook-add,
       webhook-set, webhook-rotate, webhook-test, webhook-replay, webhook-retry, webhook-remove`,
+    'Controls a copy from another server, whose deletions pass the guard of mailbox-sync-remove':
+      'move-test, move-start, move-run, move-stop, move-remove',
     'Reads the store for a backup, or records one': `
       backup-settings, backup-facts, backup-begin, backup-renew, backup-rows, backup-first-rows, backup-changes,
       backup-changed-rows, backup-release, backup-end, backup-bodies, backup-locate, backup-places, backup-record,
@@ -146,7 +148,7 @@ const harmless: Reasons = {
       account, address, login-failures, send-limit, impacts, spool, greylist, spam-lessons, correspondents, sts-cache,
       event-log, senders, suppression, webhook-progress, report-archive, sign-in, provider-logout, directory-review,
       audit-log, scim`,
-    'Continues sending, or clears the rows of finished work': 'fan-out, report-outbox, group',
+    'Continues sending, or clears the rows of finished work': 'fan-out, report-outbox, group, move-ins',
   },
   setting: {
     'Concerns alerts, events, reports or notices': `

@@ -217,6 +217,10 @@ export const samples: Readonly<Record<string, Sample>> = {
   },
   sendAs: { endsAt: 'offboard', isRestored: true, give: by('account-send-as', { address, grant: [info], revoke: [] }) },
   delegates: { endsAt: 'remove', give: by('account-send-as', { address: bob, grant: [ann], revoke: [] }) },
+  moves: {
+    endsAt: 'secure',
+    give: by('move-start', { from: { kind: 'passwords', host: 'old.test' }, passwordList: `${ann},telltale` }),
+  },
   webhooks: { endsAt: 'offboard', give: by('webhook-add', { url: 'https://hooks.test/telltale', account: ann }) },
   rules: {
     endsAt: 'remove',

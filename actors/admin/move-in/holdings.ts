@@ -1,0 +1,51 @@
+/** The moves that copy mail into one account, and those that one operator has started. */
+import { domainOfAddress } from '../../mail/address.ts';
+import { moveIns, movesMax } from '../../operations/move-ins/protocol.ts';
+import { ask, query } from '../directory.ts';
+import { type Holding, listIfOn, runIfOn } from '../life-cycle/holding.ts';
+
+const ending = {
+  effect: 'Stop copying, and delete the login for the old server.',
+  undo: 'Choose "Copy again" on the Move in page of the console.',
+};
+
+export const moveHolding: Holding = {
+  kind: 'moves',
+  title: 'Moves from other servers',
+  group: 'data',
+  bound: `One login in each of at most ${movesMax} moves.`,
+  list: listIfOn('0.3.0', async (context, { accountId }) =>
+    (await query(context, moveIns, { kind: 'ofAccount', accountId }))
+      .filter(({ entry }) => entry.hasLogin)
+      .map(({ move }) => ({ id: move.id, label: `from ${move.server.host}`, createdMs: move.startedMs, ending })),
+  ),
+  async end(context, { accountId }, id) {
+    await ask(context, moveIns, { kind: 'stop', id, accountId });
+  },
+  // An intruder may also have the old account, and its Sieve scripts would be copied.
+  secure: 'end',
+  offboard: 'end',
+  rename: {
+    effect: "They follow the account. It leaves a domain admin's move if it leaves the domains of that move.",
+    run: runIfOn('0.3.0', async (context, { accountId, address }) => {
+      await ask(context, moveIns, { kind: 'renameAccount', accountId, address, domain: domainOfAddress(address) });
+    }),
+  },
+  remove: {
+    effect: 'Stops the copy, and deletes its login and its result.',
+    run: runIfOn('0.3.0', async (context, { accountId }) => {
+      await ask(context, moveIns, { kind: 'removeAccount', accountId });
+    }),
+  },
+  removeDomain: { unchanged: 'A move is deleted with its last account.' },
+  restore: { unchanged: 'Not restored.' },
+  undelete: 'report',
+};
+
+/** The old server may belong to the operator who leaves. Returns a note for each move. */
+export const stopMovesStartedBy = runIfOn('0.3.0', async (context, operator: string) => {
+  const all = await query(context, moveIns, { kind: 'list' });
+  const own = all.filter(({ operators, logins }) => logins > 0 && operators.includes(operator));
+  for (const { id } of own) await ask(context, moveIns, { kind: 'stop', id });
+  return own.map(({ server }) => `The move from ${server.host} is stopped, because ${operator} started it.`);
+});
