@@ -97,7 +97,7 @@ async function setUpOffice(world: World): Promise<void> {
   await expectRefusal(world, /unknown\.example/);
   await checkPage(tab, 'group-dialog');
   await submit(page, 'Create group', { Address: team });
-  await shows(page, 'no owner to notify');
+  await shows(page, 'no owner, so the postmaster of its domain is told');
   await button(page, 'Add owner').click();
   await submit(page, 'Add owners', { Accounts: boss });
   await shows(rowsOf(page, 'Owners'), boss);

@@ -4,7 +4,7 @@ import { localCaller } from '../../../../actors/admin/access/caller.ts';
 import { invoke } from '../../../../actors/admin/access/invoke.ts';
 import type { AdminContext } from '../../../../actors/admin/admin-context.ts';
 import { ask, query } from '../../../../actors/admin/directory.ts';
-import type { Account } from '../../../../actors/admin/life-cycle/holding.ts';
+import { type Account, runIfOn } from '../../../../actors/admin/life-cycle/holding.ts';
 import { listHoldings, resolveAccount } from '../../../../actors/admin/life-cycle/walk.ts';
 import { userOf } from '../../../../actors/admin/sign-in/users.ts';
 import { SendLimiter } from '../../../../actors/delivery/routing/send-limiter.ts';
@@ -44,6 +44,8 @@ const by =
   (name: string, args: object): Give =>
   (context) =>
     call(context, name, args);
+/** A cluster with an older node has none. */
+const absence = (args: object): Give => runIfOn('0.3.0', (context) => call(context, 'account-away', args));
 const signIn = ({ accountId }: Account) => signInOf({ realm: 'account', id: accountId });
 const token = (scope: string): Give => by('token-create', { address, scope, label: 'shop', expiresInMs: null });
 const incoming = by('send', { from: bob, to: [ann], subject: 'telltale' });
@@ -193,11 +195,11 @@ export const samples: Readonly<Record<string, Sample>> = {
   },
   away: {
     endsAt: 'secure',
-    give: by('account-away', { address, away: { untilMs: Date.now() + 30 * dayMs, reply: 'telltale' } }),
+    give: absence({ address, away: { untilMs: Date.now() + 30 * dayMs, reply: 'telltale' } }),
   },
   deputyFor: {
     endsAt: 'offboard',
-    give: by('account-away', { address: bob, away: { untilMs: Date.now() + 30 * dayMs, deputy: ann, mayRead: true } }),
+    give: absence({ address: bob, away: { untilMs: Date.now() + 30 * dayMs, deputy: ann, mayRead: true } }),
   },
   shares: {
     endsAt: 'secure',

@@ -61,7 +61,7 @@ async function markAway(office: Office): Promise<void> {
   await page.getByLabel('Let the deputy read').check();
   await check(office, 'away dialog');
   await submit(page, 'Save', { 'Last day': '2099-07-14', 'Automatic reply': 'Max will answer you.' });
-  await shows(page, 'July 14, 2099');
+  await shows(page, '14 July 2099');
   await check(office, 'away');
   const untilMs = await page.evaluate('new Date(2099, 6, 15).getTime()');
   partialDeepStrictEqual(await node.admin('account-away', { address }), { away: { untilMs } });
