@@ -1,6 +1,7 @@
 /** Decides what the overview says, from the codes in the answers of the node. It needs no DOM, so Node tests it. */
 import type { DomainFault, DomainHealth } from '../../../../actors/admin/doctor/domain-health.ts';
 import type { AlertsOverview } from '../../../../actors/operations/alerts/overview.ts';
+import type { Task } from '../../../../actors/operations/backup/protocol.ts';
 import type { ClusterStatus } from '../../../../cluster/admin/endpoints.ts';
 import type { BackupOverview, BackupStatus } from '../../../../runtime/node/backup-port.ts';
 
@@ -128,6 +129,15 @@ export function backupFindings(status: BackupStatus | null): Finding[] {
   return isScheduled
     ? []
     : [finding('advice', 'No backup is scheduled.', 'A schedule makes and tests backups for you.', place)];
+}
+
+/** The schedule does not know of a backup that an operator started. Its failure counts until a later backup succeeds. */
+export function requestedBackupFindings(tasks: readonly Pick<Task, 'order' | 'outcome' | 'changedMs'>[], status: BackupStatus | null): Finding[] {
+  const last = status && lastBackupOf(status);
+  const sinceMs = last === null ? 0 : Date.parse(last.at);
+  if (!tasks.some(({ order, outcome, changedMs }) => order.kind === 'create' && outcome?.error != null && changedMs > sinceMs)) return [];
+
+  return [finding('fault', 'A requested backup failed.', 'The Backups page gives the reason.', { page: 'backups' })];
 }
 
 /** @param listed the problems that other findings already cover */

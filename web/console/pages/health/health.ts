@@ -22,6 +22,7 @@ import {
   finding,
   lastBackupOf,
   levels,
+  requestedBackupFindings,
   suggestions,
   verdictOf,
 } from './findings.ts';
@@ -112,11 +113,12 @@ export function Health(): VNode<any> {
   const isLimited = useWhoami().domains !== null;
   const domains = useDomainCheck();
   const backups = useCheck<Answer<'backup-status'>>('backup-status', 15_000);
+  const requests = useCheck<Answer<'backup-task-list'>>('backup-task-list', 15_000);
   const cluster = useCheck<ClusterStatus>('cluster-status', 5_000);
   const alerts = useCheck<AlertsOverview>('alerts-list', 10_000);
   const doctor = useCheck<Answer<'doctor-cluster'>>('doctor-cluster');
   const reload = (): void => {
-    for (const load of [domains, backups, cluster, alerts, doctor]) load?.reload();
+    for (const load of [domains, backups, requests, cluster, alerts, doctor]) load?.reload();
   };
 
   const ofServer = [
@@ -124,6 +126,7 @@ export function Health(): VNode<any> {
       clusterFindings(status, backups?.value?.status?.problems ?? []),
     ),
     ...findingsOf(backups, 'backups', 'backups', ({ status }) => backupFindings(status)),
+    ...findingsOf(requests, 'requested backups', 'backups', ({ tasks }) => requestedBackupFindings(tasks, backups?.value?.status ?? null)),
     ...findingsOf(alerts, 'alerts', 'cluster', alertFindings),
     ...(doctor?.value?.advice ?? []).flatMap(({ code }) => suggestions[code] ?? []),
   ];
