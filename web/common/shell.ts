@@ -24,7 +24,7 @@ export interface PageRow {
   /** The section of the navigation. Pages without one come first, and are always visible. */
   readonly group?: string;
   /** The place in the manual, as for `helpLink`. */
-  readonly help?: string;
+  readonly help: string;
   /** Imports the page when it is first shown. */
   readonly load: () => Promise<ComponentType<PageProps>>;
 }

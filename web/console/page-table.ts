@@ -105,6 +105,7 @@ export const consolePages: readonly ConsolePage[] = [
   {
     path: 'move-in',
     title: 'Move in',
+    help: 'setup/move-in.md',
     icon: 'archive',
     group: 'Mail',
     needs: 'move-list',

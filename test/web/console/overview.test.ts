@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BackupOverview, BackupStatus } from '../../../runtime/node/backup-port.ts';
-import { backupFindings, domainFindings, requestedBackupFindings, verdictOf } from '../../../web/console/pages/health/findings.ts';
+import {
+  backupFindings,
+  domainFindings,
+  requestedBackupFindings,
+  verdictOf,
+} from '../../../web/console/pages/health/findings.ts';
 
 function backups(ageDays: number | null, isScheduled: boolean, ...codes: string[]): BackupStatus {
   const lastBackup = ageDays === null ? null : { at: new Date(2_000).toISOString(), ageMs: ageDays * 86_400_000 };
@@ -32,7 +37,8 @@ void test('overview: only a recent backup without a problem is healthy', () => {
 
 void test('overview: a requested backup that failed counts until a later one succeeds', () => {
   const failed = { order: { kind: 'create' }, outcome: { error: {} as never } } as const;
-  const countAt = (changedMs: number): number => requestedBackupFindings([{ ...failed, changedMs }], backups(0, true)).length;
+  const countAt = (changedMs: number): number =>
+    requestedBackupFindings([{ ...failed, changedMs }], backups(0, true)).length;
   assert.deepEqual([countAt(1_000), countAt(3_000)], [0, 1]);
 });
 

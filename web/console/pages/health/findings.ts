@@ -132,10 +132,18 @@ export function backupFindings(status: BackupStatus | null): Finding[] {
 }
 
 /** The schedule does not know of a backup that an operator started. Its failure counts until a later backup succeeds. */
-export function requestedBackupFindings(tasks: readonly Pick<Task, 'order' | 'outcome' | 'changedMs'>[], status: BackupStatus | null): Finding[] {
+export function requestedBackupFindings(
+  tasks: readonly Pick<Task, 'order' | 'outcome' | 'changedMs'>[],
+  status: BackupStatus | null,
+): Finding[] {
   const last = status && lastBackupOf(status);
   const sinceMs = last === null ? 0 : Date.parse(last.at);
-  if (!tasks.some(({ order, outcome, changedMs }) => order.kind === 'create' && outcome?.error != null && changedMs > sinceMs)) return [];
+  if (
+    !tasks.some(
+      ({ order, outcome, changedMs }) => order.kind === 'create' && outcome?.error != null && changedMs > sinceMs,
+    )
+  )
+    return [];
 
   return [finding('fault', 'A requested backup failed.', 'The Backups page gives the reason.', { page: 'backups' })];
 }

@@ -126,7 +126,9 @@ export function Health(): VNode<any> {
       clusterFindings(status, backups?.value?.status?.problems ?? []),
     ),
     ...findingsOf(backups, 'backups', 'backups', ({ status }) => backupFindings(status)),
-    ...findingsOf(requests, 'requested backups', 'backups', ({ tasks }) => requestedBackupFindings(tasks, backups?.value?.status ?? null)),
+    ...findingsOf(requests, 'requested backups', 'backups', ({ tasks }) =>
+      requestedBackupFindings(tasks, backups?.value?.status ?? null),
+    ),
     ...findingsOf(alerts, 'alerts', 'cluster', alertFindings),
     ...(doctor?.value?.advice ?? []).flatMap(({ code }) => suggestions[code] ?? []),
   ];
