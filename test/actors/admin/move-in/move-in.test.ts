@@ -41,7 +41,7 @@ function mockNetwork(records: string[] = ['192.0.2.7']) {
       addresses: async (_host, family) => ({ status: 'found', records: family === 4 ? records : [] }) as never,
     },
     async connect({ dial, host }) {
-      dial!.lookup(host, { all: true }, (_error, found) => void dialled.push(...found));
+      dial!.lookup(host, { all: true }, (_error, found) => void dialled.push(...[found].flat()));
       return source;
     },
     downloadScripts: async () => [{ name: 'old', isActive: true, bytes: Buffer.from('keep;') }],
@@ -68,7 +68,11 @@ async function runWith(copy: Parameters<typeof startMoveRunner>[0]['copy']): Pro
     copy,
   });
   const isIdle = async () => (await query(context, moveIns, { kind: 'work' })).tasks.length === 0;
-  await until('the moves have ended', isIdle, 30_000, 10).finally(() => runner.stop());
+  try {
+    await until('the moves have ended', isIdle, 30_000, 10);
+  } finally {
+    await runner.stop();
+  }
   return JSON.stringify(lines);
 }
 
