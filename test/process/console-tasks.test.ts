@@ -46,7 +46,7 @@ async function checkSizeLimit([first, second, small]: Nodes, imap: ImapClient): 
     const url = `http://127.0.0.1:${second.httpPort}/v1/messages`;
     return (await fetch(url, { method: 'POST', headers, body: messageOf(1).toString() })).status;
   };
-  match((await small.cli(['set', key, '50MB'])).stderr.toString(), /too little memory/);
+  match((await small.cli(['set', key, '50MB'])).stderr, /too little memory/);
 
   await first.ask(['set', key, '50MB']);
   await announces(second.smtpPort, 50);
