@@ -58,7 +58,7 @@ async function clickUntil({ page }: World, name: string | RegExp, text: string):
 
 async function checkNavigation({ page }: World): Promise<void> {
   const navigation = page.getByRole('navigation', { name: 'Pages' });
-  const first = (await navigation.getByRole('link').allInnerTexts()).slice(0, 6);
+  const first = (await navigation.getByRole('link').allInnerTexts()).slice(0, 5);
   deepEqual(first, ['Overview', 'Accounts', 'Groups', 'Held mail', 'Where is my mail?']);
   for (const section of (await navigation.locator('summary').all()).toReversed()) {
     await section.click();

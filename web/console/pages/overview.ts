@@ -127,9 +127,13 @@ function Traffic(): VNode<any> {
 }
 
 function HeldMail(): VNode<any> | null {
-  const held = useLoad(() => call('held-list', { limit: 1 }), [], { everyMs: minuteMs }).value?.rows ?? [];
-  if (held.length === 0) return null;
-  return h(Notice, null, 'Mail to a group waits for a decision. ', h(Link, { href: '/console/held' }, 'Review it'));
+  // Users decide on their own spam.
+  const lists = [{}, { quarantine: true, reason: 'rule' }] as const;
+  const load = useLoad(() => Promise.all(lists.map((list) => call('held-list', { ...list, limit: 1 }))), [], {
+    everyMs: minuteMs,
+  });
+  if (!load.value?.some(({ rows }) => rows.length > 0)) return null;
+  return h(Notice, null, 'Mail waits for a decision. ', h(Link, { href: '/console/held' }, 'Review it'));
 }
 
 function figures(kpis: Kpis | null): VNode<any>[] {

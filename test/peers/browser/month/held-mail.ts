@@ -36,6 +36,46 @@ async function findHeld(office: Office, name: string, subjects: readonly string[
   return { to, from, rows, list };
 }
 
+async function heldRow({ page, node }: Office, subject: string) {
+  const args = { all: true, search: subject, withSubjects: true };
+  await eventually(
+    'it is held',
+    async () => (await node.admin<{ rows: unknown[] }>('held-list', args))!.rows.length > 0,
+  );
+  await open(page, 'Held mail');
+  await button(page, 'Refresh').click();
+  return rowsOf(page, 'Held mail').filter({ hasText: subject });
+}
+
+async function releaseSpam(office: Office): Promise<void> {
+  const { page } = office;
+  const to = await addPerson(office, 'hans');
+  const subject = 'Not really spam';
+  const body = ['XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE', 'STANDARD-ANTI-UBE-TEST-EMAIL*C.34X'].join('-');
+  await command(office, 'set quarantine.spam true');
+  await receive(office, { to, subject, body, from: 'hans-fan@customer.example' });
+  await command(office, 'set quarantine.spam false');
+
+  await button(await heldRow(office, subject), /^Allow sender/).click();
+  await submit(page, 'Allow sender');
+  equal((await arrival(office, to, subject)).folder, 'INBOX');
+  match(await command(office, `allow list --account ${to}`), /hans-fan/);
+}
+
+async function releasePost(office: Office): Promise<void> {
+  const { page } = office;
+  const member = await addPerson(office, 'helga');
+  const subject = 'A question to the board';
+  await command(office, `group create held-board@example.org ${member} --others moderate`);
+  await receive(office, { to: 'held-board@example.org', subject });
+
+  await (await heldRow(office, subject)).getByRole('checkbox').check();
+  await button(page, 'Release 1 selected').click();
+  await submit(page, 'Release 1 message');
+  await submit(page, 'Done');
+  await arrival(office, member, subject);
+}
+
 async function decideSeveral(office: Office): Promise<void> {
   const { page, node } = office;
   const { to, list } = await findHeld(office, 'hedda', ['Order 4711', '<b>Order</b> 4712', 'Order 4713']);
@@ -100,12 +140,11 @@ async function releaseQueued(office: Office): Promise<void> {
   await rows.getByRole('checkbox').check();
   await check(office, 'held queue');
 
-  const before = remote.mails.length;
   await button(page, 'Release 1 selected').click();
   await button(page, 'Release 1 message').click();
   await shows(page, 'Released 1 of 1 message');
   await button(page, 'Done').click();
-  await eventually('it is sent', () => remote.mails.length > before);
+  await eventually('it is sent', () => remote.mails.some(({ wire }) => wire.includes('x@held.example')));
 }
 
 async function addHtmlFooter(office: Office): Promise<void> {
@@ -125,7 +164,6 @@ async function addHtmlFooter(office: Office): Promise<void> {
   await submit(page, 'Save rule', { Name: 'hilde' });
   await shows(page, 'Saved the rule hilde');
 
-  const before = remote.mails.length;
   ok(
     (
       await asUser(office, from, '/v1/messages', {
@@ -137,15 +175,18 @@ async function addHtmlFooter(office: Office): Promise<void> {
       })
     ).ok,
   );
-  await eventually('it is sent', () => remote.mails.length > before);
-  const { text, html } = await PostalMime.parse(remote.mails.at(-1)!.wire);
+  const sent = () => remote.mails.find(({ wire }) => wire.includes('x@customer.example'));
+  await eventually('it is sent', () => sent() !== undefined);
+  const { text, html } = await PostalMime.parse(sent()!.wire);
   match(text!, /^Hilde Ltd/m);
   match(html!, /<b>Hilde Ltd<\/b>/);
 }
 
 export const heldMailTasks: readonly Task[] = [
-  { name: 'several held messages', run: decideSeveral },
+  { name: 'releasing spam', run: releaseSpam },
+  { name: 'releasing a post', run: releasePost },
+  { name: 'several held messages', isLong: true, run: decideSeveral },
   { name: 'sender of held mail', isLong: true, run: listSender },
   { name: 'held in the queue', isLong: true, selecting: ['queue-change'], run: releaseQueued },
-  { name: 'HTML footer', isLong: true, run: addHtmlFooter },
+  { name: 'footer', run: addHtmlFooter },
 ];

@@ -38,7 +38,7 @@ const views = [
   { value: 'spam', label: 'Spam', filter: { quarantine: true, reason: 'spam' } },
   { value: 'virus', label: 'Viruses', filter: { quarantine: true, reason: 'virus' } },
   { value: 'rule', label: 'Held by rules', filter: { quarantine: true, reason: 'rule' } },
-  { value: 'post', label: 'Posts to groups', filter: {} },
+  { value: 'post', label: 'Posts to groups', filter: { quarantine: false } },
   { value: 'undeliverable', label: 'Undeliverable', filter: { quarantine: true, reason: 'undeliverable' } },
   { value: 'queue', label: 'In the queue', filter: null },
   { value: 'recalled', label: 'Recalled', filter: null },

@@ -23,7 +23,7 @@ function scopesOf(list: List, { address, quarantine }: Row, { domains, holds }: 
   const domain = domainOf(address);
   const hint =
     list === 'block'
-      ? 'New mail from the sender is refused.'
+      ? 'New mail from the sender is refused, unless an account of this server sends it.'
       : 'New mail from the sender is not treated as spam, unless it is blocked.';
   return [
     quarantine?.mailboxId != null &&
@@ -69,7 +69,7 @@ export async function askToList(
   await askForm({
     title: `${verb} this sender?`,
     text: isBlock
-      ? 'Spam often has a forged sender. A block also stops the real owner of the address, but not the accounts of this server.'
+      ? 'Spam often has a forged sender. A block also stops the real owner of the address.'
       : 'This counts only for mail that is proven to come from the domain of the sender, so a forger gains nothing.',
     details: limit !== null && h(Notice, { tone: 'warning' }, limit),
     submitLabel: `${verb} sender`,
