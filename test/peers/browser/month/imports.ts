@@ -111,7 +111,7 @@ async function resumeImport({ page, tab, browser }: Office): Promise<void> {
 
   const person = await browser.newPage();
   await person.goto(links[0]!);
-  await shows(person, 'wave0@example.org');
+  equal(await person.getByLabel('Email address').inputValue(), 'wave0@example.org');
   await person.close();
 }
 

@@ -20,6 +20,8 @@ interface Attempt {
 
 /** The server masks the names of other domains, so a mask also shows that data leaked. The host name is public. */
 const firstDomain = /(?<!mail\.)example\.org|\[another domain\]/;
+/** The preview of an import repeats the caller's own row when it refuses it. */
+const refusedRow = /"action":"problem","address":"[^"]*","detail":"Its domain is not one of/g;
 
 function isHarmless({ endpoint, writes, status, answer }: Attempt, selecting: readonly string[]): boolean {
   // It returns only the caller's own text.
@@ -29,7 +31,7 @@ function isHarmless({ endpoint, writes, status, answer }: Attempt, selecting: re
   if (status === 400) return answer.includes('"badArguments"');
   // The id of another domain's item is answered like an unknown one.
   if (status === 404 || (status === 409 && answer.includes('"noTrace"'))) return true;
-  return status === 200 && !firstDomain.test(answer) && (!writes || selecting.includes(endpoint));
+  return status === 200 && !firstDomain.test(answer.replaceAll(refusedRow, '')) && (!writes || selecting.includes(endpoint));
 }
 
 export class OtherAdmin {

@@ -81,7 +81,7 @@ export function Invitations({ rows }: { readonly rows: RowStore }): VNode<any> {
       h(
         Notice,
         { tone: 'warning' },
-        'These links open only on this computer. Enter the public URL under Settings, and then replace them.',
+        'These links open only on this computer. Enter the public URL under Settings. Then import the file again, and replace the invitations.',
       ),
   );
 }
