@@ -102,9 +102,9 @@ function usePlan(endpoint: string, args: object, file: Blob | undefined) {
     };
   }, [request]);
 
-  const { plan, error = null, rowsRead = 0 }: typeof state = state.request === request ? state : {};
+  const { plan, error, rowsRead = 0 }: typeof state = state.request === request ? state : {};
   if (plan !== undefined && plan.columns.length > 0) last.plan = plan;
-  return { plan, error, rowsRead, last: last.plan, retry: () => setAttempt(attempt + 1) };
+  return { plan, error: error ?? null, rowsRead, last: last.plan, retry: () => setAttempt(attempt + 1) };
 }
 
 function PreviewStep({ kind, onClose, onAccept }: StepProps & { readonly onAccept: (plan: Plan) => void }): VNode<any> {
