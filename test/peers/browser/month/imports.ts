@@ -110,7 +110,7 @@ async function resumeImport({ page, tab, browser }: Office): Promise<void> {
   equal(new Set([...lost, ...links]).size, 90);
 
   const person = await browser.newPage();
-  await person.goto(links[0]!);
+  await person.goto(links[0]);
   equal(await person.getByLabel('Email address').inputValue(), 'wave0@example.org');
   await person.close();
 }

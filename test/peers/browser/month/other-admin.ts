@@ -31,7 +31,9 @@ function isHarmless({ endpoint, writes, status, answer }: Attempt, selecting: re
   if (status === 400) return answer.includes('"badArguments"');
   // The id of another domain's item is answered like an unknown one.
   if (status === 404 || (status === 409 && answer.includes('"noTrace"'))) return true;
-  return status === 200 && !firstDomain.test(answer.replaceAll(refusedRow, '')) && (!writes || selecting.includes(endpoint));
+  return (
+    status === 200 && !firstDomain.test(answer.replaceAll(refusedRow, '')) && (!writes || selecting.includes(endpoint))
+  );
 }
 
 export class OtherAdmin {
