@@ -13,6 +13,8 @@ export const clickPaths: Readonly<Record<string, string>> = {
   'account list': 'Accounts',
   'account passwd $1': 'Accounts > $1 > Reset password',
   'account remove $1': 'Accounts > $1 > Remove',
+  'account rename $1 $2': 'Accounts > $1 > Change address, to $2',
+  'account set $1 --forward ADDRESS': 'Accounts > $1 > Add forward',
   'account show': 'Accounts',
   'account undelete --list': 'Accounts > Removed accounts',
   'account undelete $1': 'Accounts > Removed accounts > Undelete, beside $1',

@@ -13,7 +13,7 @@ export const mailboxSettings: SettingTable = {
     is: keepTime('a duration of up to 10 years, such as 14d, or none', 0, 3650 * dayMs),
     byDefault: '0',
     does:
-      'How long deleted mail is kept for "ringpost mailbox undelete". A new cluster starts with 14d. ' +
+      'How long deleted mail is kept, so that it can be undeleted. A new cluster starts with 14d. ' +
       'It uses disk space, but no quota. A change also applies to ' +
       'mail that is already kept, so none removes all of it.',
     permission,

@@ -4,7 +4,7 @@
  *
  * `TASKS='alias,quota'` runs only these tasks.
  */
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { requiresTool } from '../../../drill/harness/tools.ts';
 import { isLongRun } from '../../support/long-run.ts';
@@ -94,8 +94,9 @@ async function perform(office: Office, task: Task): Promise<void> {
   if (problems.length > 0) throw new Error(problems.join('\n'));
 }
 
-void test('every task of the month runs by default', { todo: true, skip: chosen !== undefined }, () => {
+void test('every task of the month runs by default', () => {
   const quickTasks = tasks.filter(({ isLong }) => isLong !== true);
+  equal(new Set(month).size, 32);
   deepEqual(missing(month, quickTasks), []);
 });
 
