@@ -9,13 +9,14 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { ann, ownedBy, tempDir } from '../support/process-place.ts';
 
 /** Modules by thread, after the node has created an account and received a message. */
-const expectedCounts = { core: 1123, 'smtp-1': 347, http: 476, courier: 218, logs: 84 };
+const expectedCounts = { core: 1160, 'smtp-1': 347, http: 499, courier: 218, logs: 84 };
 
 const toleranceOf = (count: number): number => 5 + 0.03 * count;
 
 /** Code of features that are off or unused, which no thread may load. */
 const unused = [
   'actors/admin/backup/backup-admin.ts',
+  'actors/admin/import-preview/accounts.ts',
   'actors/admin/move-in/runner.ts',
   'actors/admin/rule/',
   'actors/admin/sendmail/pickup.ts',

@@ -24,7 +24,6 @@ import { type ListedAddress, listedAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, domainsOf, type ListPage, listArgs, query } from '../directory.ts';
 import { listHoldings, resolveAccount } from '../life-cycle/walk.ts';
-import { accountUser, hasUnusedLink, signOfUse } from '../sign-in/users.ts';
 import { type ListedAccount, listedAccount } from './account-admin.ts';
 import { addressesAtOnceMax } from './address-scan.ts';
 
@@ -87,6 +86,7 @@ async function useOf(
   { address, accountId, state, managed }: ListedAccount,
 ): Promise<AccountUse> {
   const read = async (): Promise<AccountUse> => {
+    const { accountUser, hasUnusedLink, signOfUse } = await import('../sign-in/users.ts');
     const subject = { realm: 'account', id: accountId } as const;
     if (await isShared(context, address)) return 'shared';
     if (managed?.fields.includes('password') || (await signOfUse(context.core, subject)) !== null) return 'signsIn';
