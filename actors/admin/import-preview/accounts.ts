@@ -24,18 +24,22 @@ export async function previewAccounts(context: AdminContext, args: AccountArgs, 
     domain: args.domain === undefined ? null : parseDomain(args.domain),
     defaultScheme: args.defaultScheme ?? null,
     nowMs: context.clock.nowMs(),
+    hidesUnclearHeaders: true,
   };
+  const notes = new Set<string>();
+
   return preview<ImportedAccount>(context, args, bytes, {
     open(lines) {
       const seen = { hasTextAfterAddress: false };
       const file = openAccounts(watched(lines, seen), options);
+      if (file.columns.some(isHidden))
+        notes.add('The first row was taken as headings. If it is an account, add a row of headings above it.');
+
       return {
         ...file,
         // A late row can show that a column needs a choice.
         get columns() {
-          // A first row without a known header may be an account with its password.
-          const isHeader = file.columns.some(({ meaning }) => meaning !== 'ignored');
-          return isHeader ? file.columns : file.columns.map((column) => ({ ...column, header: '' }));
+          return file.columns.map((column) => (isHidden(column) ? { ...column, header: '' } : column));
         },
         rows: withoutPasswords(file, seen),
       };
@@ -45,9 +49,11 @@ export async function previewAccounts(context: AdminContext, args: AccountArgs, 
         judge(context, domains, entry).catch((error: unknown) => problem(ifAddress(entry.address), refusalText(error))),
       ),
     createsOnly: true,
-    notes: new Set(),
+    notes,
   });
 }
+
+const isHidden = ({ header, number }: TableFile<unknown>['columns'][number]): boolean => header === `${number}`;
 
 const ifAddress = (text: string): string => (/^[^\s@:,;|]{1,64}@[a-z\d.-]{1,250}\.[a-z]{2,}$/i.test(text) ? text : '');
 

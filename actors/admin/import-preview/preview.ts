@@ -100,7 +100,11 @@ export async function* preview<Entry>(
 
   try {
     file = planner.open(uploadedLines(bytes, encoding ?? 'windows-1252'));
-    for await (const rows of plannedBatches(file.rows, planner)) yield jsonLine(rows.map(shown));
+    for await (const rows of plannedBatches(file.rows, planner)) {
+      yield jsonLine(rows.map(shown));
+      // A batch may need no I/O, and mail must not wait for the whole file.
+      await new Promise<void>((resolve) => context.clock.soon(resolve));
+    }
   } catch (error) {
     // The response may have begun, so the summary also carries a transient error.
     if (!(error instanceof OperationError)) throw error;

@@ -129,6 +129,8 @@ async function inviteIfUnused(context: AdminContext, address: string, replace: b
   const credentials = await query(context, accounts.ref(accountId), { kind: 'credentialList' });
   // An alias must not yield a link to its account. An account with a token is invited only singly, with a notice.
   if (user?.name !== address || credentials.length > 0) return null;
+  // A person from SCIM signs in at the identity provider, and a password would bypass its second factor.
+  if (user.facts!.managed !== undefined) return null;
   if (!replace && (await hasUnusedLink(context.core, user))) return 'kept';
 
   const { url, expiresAtMs } = await accountInvite.handle(context, { address }, new Uint8Array(0));

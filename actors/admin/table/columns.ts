@@ -47,6 +47,8 @@ export interface ColumnOptions {
   readonly ignoredColumns?: readonly string[];
   /** Reads lines without a header as a list, and never as columns. */
   readonly isList?: boolean;
+  /** Numbers the columns whose header may be a password, because the header row may be an account. */
+  readonly hidesUnclearHeaders?: boolean;
   /** Lets fixes name the flags of the commands. */
   readonly isCommand?: boolean;
   /** Lets a date in the future count as an expiry. */
@@ -81,6 +83,16 @@ export function meaningOfHeader<Name extends string>(
   return (Object.keys(meanings) as Name[]).find((name) => meanings[name].headers.some((each) => each.test(spelling)));
 }
 
+/** One known header proves little, because a user can be called "mail". */
+function withoutUnclear<Name extends string>(headers: readonly string[], rules: ColumnRules<Name>): readonly string[] {
+  const meanings = headers.map((header) => meaningOfHeader(rules, spellingOf(header)));
+  const hasKey = rules.keys.some((key) => meanings.includes(key));
+  if (hasKey && meanings.filter(Boolean).length > 1) return headers;
+
+  const harmless = hasKey ? /^[\p{L} ]*$/u : /^(?:passwort|kennwort)?$/i;
+  return headers.map((header, at) => (meanings[at] !== undefined || harmless.test(header) ? header : `${at + 1}`));
+}
+
 export class Columns<Name extends string> {
   readonly all: readonly Column<Name>[];
   readonly refusal: OperationError | null;
@@ -92,12 +104,13 @@ export class Columns<Name extends string> {
     this.#rules = rules;
     this.#options = options;
     this.#line = grid.line;
+    const headers = samples.map((_, at) => (grid.headers[at] ?? '').trim().slice(0, 200));
+    const shown = options.hidesUnclearHeaders ? withoutUnclear(headers, rules) : headers;
     this.all = samples.map((sample, at) => {
-      const header = (grid.headers[at] ?? '').trim().slice(0, 200);
       return {
         number: at + 1,
-        header,
-        spelling: spellingOf(header),
+        header: shown[at]!,
+        spelling: spellingOf(headers[at]!),
         sample,
         meaning: 'ignored',
         isChosen: false,

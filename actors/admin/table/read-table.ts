@@ -48,7 +48,7 @@ export function readTable<Name extends string, Entry>(
   try {
     const lines = lookAhead(cleanLines(written, kind.badLine), (line) => line.length);
     const grid = findGrid(lines, layoutRules(kind, options));
-    if (grid === null) results = kind.readList?.(lines) ?? listResults(lines.all, kind);
+    if (grid === null) results = kind.readList?.(lines) ?? listResults(lines.all, kind, options);
     else {
       const rows = lookAhead(contentRows(grid, kind), ({ cells }) => cells.join().length);
       columns = new Columns(grid, samplesOf(grid, rows.head, kind.badLine), kind, options);
@@ -221,6 +221,7 @@ function* gridResults<Name extends string, Entry>(
 function* listResults<Name extends string, Entry>(
   lines: Iterable<string>,
   kind: TableKind<Name, Entry>,
+  { hidesUnclearHeaders }: ColumnOptions,
 ): Generator<RowResult<Entry>> {
   const isDecisive = (text: string): boolean =>
     [text.replace(/[()[\]]/g, ''), ...text.split(/[^\p{L}-]+/u, 20)].some((word) =>
@@ -235,7 +236,8 @@ function* listResults<Name extends string, Entry>(
     const text = written.trim();
     if (isLayout([text], kind.isKey)) continue;
     if (!text.includes('@') && isDecisive(text)) {
-      const problem = `has the heading "${text.slice(0, 100)}", which may change what the lines below it mean`;
+      const heading = hidesUnclearHeaders ? 'text without an address' : `the heading "${text.slice(0, 100)}"`;
+      const problem = `has ${heading}, which may change what the lines below it mean`;
       throw kind.badLine(line, problem, 'remove it, and the addresses that do not belong');
     }
 

@@ -4,6 +4,8 @@ import { text as readText } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { type Caller, localCaller } from '../../../../actors/admin/access/caller.ts';
 import type { PlannedRow, PreviewSummary } from '../../../../actors/admin/import-preview/preview.ts';
+import { ask } from '../../../../actors/admin/directory.ts';
+import { accounts } from '../../../../actors/directory/account/protocol.ts';
 import { type AccessWorld, accessWorld, newAccount, newAlias, operator } from '../access/access-world.ts';
 
 const domainAdmin: Caller = { ...operator('domain-admin'), domains: ['a.example'] };
@@ -61,6 +63,43 @@ void test('no password is shown, whichever column it is in', async () => {
   assert.doesNotMatch((await preview('account', files[0]!, { choices: { 2: 'name' } })).shown, /hunter2/);
 });
 
+void test('an account in the first row does not show its password as a header', async () => {
+  const shown = [];
+  for (const first of ['ann,hunter2', 'mail,hunter2', 'ann,hunter2password', 'ann,hunter2,active']) {
+    for (const choices of [{}, { 1: 'address' }, { 1: 'address', 2: 'password' }])
+      shown.push((await preview('account', [first, 'bob@a.example,secret'], { choices })).shown);
+  }
+  assert.doesNotMatch(shown.join(), /hunter2/);
+
+  const { notes } = await preview('account', ['ann,hunter2', 'bob@a.example,secret'], { choices: { 1: 'address' } });
+  assert.match(notes.join(), /taken as headings/);
+  assert.match((await preview('account', ['Email,Choir', 'bob@a.example,Bass'])).notes.join(), /Choir/);
+});
+
+void test('the refusal of a list does not quote a password', async () => {
+  assert.doesNotMatch((await preview('account', ['ann,hunter2,disabled'])).refusal!, /hunter2/);
+});
+
+void test('a preview that needs no lookups lets other work run between its batches', async () => {
+  const file = Array.from({ length: 1_500 }, (_, at) => `p${at}@far.example`).join('\n');
+  const waiting = new Set<Uint8Array>();
+  for await (const batch of await world.call(localCaller, 'account-import-preview', {}, file)) {
+    assert.equal(waiting.size, 0);
+    waiting.add(batch);
+    world.admin.context.clock.soon(() => waiting.clear());
+  }
+});
+
+void test('an account from SCIM gets no invitation in bulk', async () => {
+  const address = 'synced@a.example';
+  await call('account-import', { accounts: [{ address }] });
+  const { accountId } = await call('account-show', { address });
+  const managed = { source: 'scim', id: 'synced', fields: ['address', 'enabled'], state: 'enabled' } as const;
+  await ask(world.admin.context, accounts.ref(accountId), { kind: 'setManaged', managed });
+
+  assert.deepEqual((await call('account-invite-many', { addresses: [address] })).invitations, []);
+});
+
 void test('a domain admin learns nothing about another domain', async () => {
   const others = ['old@b.example', 'none@b.example', 'none@far.example'];
   const senders = ['address,sender', ...[...others, 'link@a.example', ''].map((sender) => `x@far.example,${sender}`)];
@@ -71,6 +110,16 @@ void test('a domain admin learns nothing about another domain', async () => {
     assert.equal(rows[0]!.action, 'problem');
     assert.equal(new Set(rows.map(({ detail }) => detail)).size, 1);
   }
+
+  await call('group-create', { address: 'team@b.example' });
+  for (const [kind, args] of [
+    ['account', { domain: 'b.example' }],
+    ['group', { address: 'team@b.example' }],
+    ['block', {}],
+    ['allow', { domain: 'b.example' }],
+    ['suppression', { sender: 'link@a.example' }],
+  ] as const)
+    await assert.rejects(preview(kind, others, args, domainAdmin), { code: 'notAllowed' });
 
   const address = 'mixed@a.example';
   await call('group-create', { address, members: ['old@b.example'] });

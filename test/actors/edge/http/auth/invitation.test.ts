@@ -2,6 +2,8 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { signInOptions } from '../../../../../actors/admin/sign-in/users.ts';
+import { accounts } from '../../../../../actors/directory/account/protocol.ts';
 import { dayMs } from '../../../../../runtime/base/durations.ts';
 import { tokenOfLink } from '../../../../support/auth-client.ts';
 import { AuthWorld, ann, password } from './auth-world.ts';
@@ -76,6 +78,14 @@ void test('an invitation ends with time, a newer one, disabling, securing, a pas
     await end(world);
     assert.equal(await browser.outcome('invitation/accept', { token, password }), 'invitationExpired', name);
   }
+});
+
+void test('an invitation ends when LDAP adopts the account', async () => {
+  const { world, token, browser } = await invited();
+  const managed = { source: 'ldap', id: 'new', fields: ['password'], state: 'enabled' } as const;
+  await world.core.ask(accounts.ref(token.split('.')[0]!), { kind: 'setManaged', managed }, signInOptions);
+
+  assert.equal(await browser.outcome('invitation/accept', { token, password }), 'invitationExpired');
 });
 
 void test('an account in use, a shared mailbox and a link that cannot be sent are refused', async () => {
