@@ -12,7 +12,8 @@ const badText = (problem: string, fix = 'correct or delete it.'): OperationError
 /** @throws {OperationError} `badAddress` */
 export function pastedAddresses(text: string, list?: ListName): string[] {
   const lines = text.split(/\r{0,2}\n|\r/);
-  if (list !== undefined) return valuesOf(openSenders(lines, { list, owner: {} }), ({ entry }) => entry.sender);
+  if (list !== undefined)
+    return valuesOf(openSenders(lines, { list, owner: {}, mixesNetworks: true }), ({ entry }) => entry.sender);
 
   // A field offers no choice of columns. In a list, each part must be an address or its name.
   const table = openMembers(lines, { group: '' });

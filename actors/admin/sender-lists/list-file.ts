@@ -38,6 +38,8 @@ interface ScopedEntry {
 interface SenderOptions extends ColumnOptions {
   readonly list: ListName;
   readonly owner: Owner;
+  /** Reads a network beside a sender as an entry of its own. In a file it may be meant to limit that sender. */
+  readonly mixesNetworks?: boolean;
 }
 
 export interface ListFile {
@@ -261,7 +263,7 @@ function* plainResults(lines: Lookahead<string>, options: SenderOptions): Genera
     const heading = headingOf(line.text);
     if (heading === 'blocked' || heading === 'allowed') section = { list: heading === 'blocked' ? 'block' : 'allow' };
     if (heading !== undefined || line.line <= titleLines) continue;
-    yield* resultsOf(line, () => plainEntries(line.text).map((found) => ({ ...section, ...found })), options);
+    yield* resultsOf(line, () => plainEntries(line.text, options).map((found) => ({ ...section, ...found })), options);
   }
 }
 
@@ -299,12 +301,13 @@ function* entryLines({ head, all }: Lookahead<string>): Generator<LogicalLine> {
 const patternOrNull = (text: string): string | null =>
   /[@.:\P{ASCII}]/u.test(text) ? unlessInvalid(() => parsePattern(bareAddress(text))) : null;
 
-function plainEntries(text: string): Found[] {
+function plainEntries(text: string, options: SenderOptions): Found[] {
   if (isPattern(text))
     throw badListEntry(text, 'is a regular expression', 'list the senders, or use "ringpost rule add"');
   const { key, value } = keyAndValue(text);
   const assassin = /^(?:(black|block)|white|welcome)list_(?:from|auth)$/i.exec(key);
-  if (assassin !== null) return sendersIn(value).map((found) => ({ ...found, list: assassin[1] ? 'block' : 'allow' }));
+  if (assassin !== null)
+    return sendersIn(value, options).map((found) => ({ ...found, list: assassin[1] ? 'block' : 'allow' }));
   const { key: action, value: note } = keyAndValue(value);
   if (otherAction.test(action))
     throw badListEntry(action, 'is an action that a list does not have', 'write REJECT or OK, or remove the line');
@@ -312,7 +315,7 @@ function plainEntries(text: string): Found[] {
   // In "example.net safe to block" the word belongs to a note.
   const isNote =
     note !== '' && !/^(?:block(?:ed)?|deny|reject|discard|5\d\d|allow(?:ed)?|ok|permit|accept)$/i.test(action);
-  if (list === undefined || isNote) return sendersWithList(text);
+  if (list === undefined || isNote) return sendersWithList(text, options);
   if (patternOrNull(keyAndValue(note).key) !== null && /\s(?:REJECT|DISCARD|OK)\b/.test(note)) {
     throw badListEntry(note, 'continues the entry before it', 'remove the white space at the start of its line');
   }
@@ -321,12 +324,12 @@ function plainEntries(text: string): Found[] {
 }
 
 /** Reads a line in which a cell, or a word in brackets, may name the list. */
-function sendersWithList(text: string): Found[] {
+function sendersWithList(text: string, options: SenderOptions): Found[] {
   const isPasted = /<[^<>]*>\s*(?:[,;]|$)/.test(text) && !allowWords.test(spellingOf(text.split(/[,;\t|]/, 1)[0]!));
   const people = isPasted ? peopleOf(text, (name) => !isDecisive(name)) : '';
   if (typeof people !== 'string') return people.map(({ address }) => ({ sender: address }));
 
-  const found = sendersIn(text);
+  const found = sendersIn(text, options);
   const { key, value } = keyAndValue(text.replace(/\s#.*/s, ''));
   const cells = [key, value].flatMap((part) => part.split(/[,;\t|()[\]]/));
   const words = (/[,;|]/.test(key) ? `${key} ${value}`.split(/[,;\t|]/) : cells).filter(isDecisive);
@@ -343,7 +346,7 @@ function sendersWithList(text: string): Found[] {
 }
 
 /** Reads several senders, or one with a note. */
-function sendersIn(line: string): Found[] {
+function sendersIn(line: string, { mixesNetworks }: SenderOptions): Found[] {
   const [, text = '', comment = ''] = /^(.*?)(?:\s#\s*(.*))?$/s.exec(line) ?? [];
   // A display name belongs to the address after it.
   const bare = text
@@ -362,7 +365,7 @@ function sendersIn(line: string): Found[] {
   }
   const patterns = [patternOrNull(first), ...others];
   const kinds = new Set(patterns.map((pattern) => pattern && parseNetwork(pattern) === null));
-  if (kinds.size > 1 || kinds.has(null)) {
+  if ((kinds.size > 1 && !mixesNetworks) || kinds.has(null)) {
     throw badListEntry(
       text,
       'is ambiguous',

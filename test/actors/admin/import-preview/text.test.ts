@@ -27,6 +27,13 @@ void test('pasted addresses are found in any mix of forms and separators', () =>
   fc.assert(property, { seed: 1 });
 });
 
+void test('a field takes senders and networks in one line', () => {
+  assert.deepEqual(pastedAddresses('Max <max@bad.example>; 192.0.2.0/24', 'block'), [
+    'max@bad.example',
+    '192.0.2.0/24',
+  ]);
+});
+
 void test('a mistyped address is reported, and not skipped', () => {
   assert.throws(() => pastedAddresses('ann@example.org\nbob.example.org'), /"bob\.example\.org" has no address/);
   assert.throws(() => pastedAddresses('ann@example.org, bob.example.org'), /"bob\.example\.org" has no address/);
