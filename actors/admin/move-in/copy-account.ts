@@ -5,12 +5,13 @@ import { type ErrorData, OperationError, problemOf, refused } from '../../../run
 import { backoffMs, sleep } from '../../../runtime/base/waiting.ts';
 import { formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import type { Progress } from '../../operations/move-ins/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { guarded } from '../access/guard.ts';
 import { accessOf } from '../access/rules/table.ts';
 import { notifyUsers } from '../access/user-notice.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { mailboxOf } from '../directory.ts';
-import { syncAccount, type SyncOptions } from '../mailbox/sync/sync-account.ts';
+import { mailboxOf, query } from '../directory.ts';
+import { type SyncAccount, syncAccount, type SyncOptions } from '../mailbox/sync/sync-account.ts';
 import type { AccountReport } from '../mailbox/sync/sync-report.ts';
 import type { SyncClient } from '../mailbox/sync/target.ts';
 import { trainFromMailbox } from '../spam/mailbox-training-cli.ts';
@@ -69,7 +70,7 @@ export async function copyAccount(
   };
 
   for (let retries = 0; ; retries++) {
-    const report = await syncAccount(client, { address, login }, options);
+    const report = await copyThenDelete(context, client, { address, login }, options);
     if (report.copied > 0) retries = 0;
     if (report.error !== null && mayPass(report.error) && retries < retriesMax) {
       tell(`${shown(explain(report.error), secret)} The copy will be tried again.`);
@@ -82,6 +83,24 @@ export async function copyAccount(
     const notes = isUntrained ? ['The spam filter did not learn from this mailbox. Train it on the Spam page.'] : [];
     return { ...resultOf(report, notes, secret), copied };
   }
+}
+
+/** An old mailbox that was emptied or replaced looks as if its owner had deleted everything. The copies may be all that is left. */
+async function copyThenDelete(
+  context: AdminContext,
+  client: SyncClient,
+  account: SyncAccount,
+  options: SyncOptions,
+): Promise<AccountReport> {
+  const report = await syncAccount(client, account, { ...options, deletes: false });
+  if (!options.deletes || !report.isComplete) return report;
+
+  const { mailboxId } = await mailboxOf(context, account.address);
+  const { messages } = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
+  if (report.onSource * 2 >= messages) return await syncAccount(client, account, options);
+
+  const warning = 'Nothing was deleted, because the old mailbox has fewer than half as many messages as this one.';
+  return { ...report, warnings: [warning, ...report.warnings] };
 }
 
 const mayPass = ({ transient, code }: ErrorData): boolean =>

@@ -16,7 +16,7 @@ export const moveHolding: Holding = {
   bound: `One login in each of at most ${movesMax} moves.`,
   list: listIfOn('0.3.0', async (context, { accountId }) =>
     (await query(context, moveIns, { kind: 'ofAccount', accountId }))
-      .filter(({ entry }) => entry.hasLogin)
+      .filter(({ entry }) => entry.state === 'waiting')
       .map(({ move }) => ({ id: move.id, label: `from ${move.server.host}`, createdMs: move.startedMs, ending })),
   ),
   async end(context, { accountId }, id) {
@@ -42,10 +42,10 @@ export const moveHolding: Holding = {
   undelete: 'report',
 };
 
-/** The old server may belong to the operator who leaves. Returns a note for each move. */
+/** The old server may belong to the operator who leaves or loses rights. Returns a note for each move. */
 export const stopMovesStartedBy = runIfOn('0.3.0', async (context, operator: string) => {
   const all = await query(context, moveIns, { kind: 'list' });
-  const own = all.filter(({ operators, logins }) => logins > 0 && operators.includes(operator));
+  const own = all.filter(({ operators, counts }) => counts.waiting > 0 && operators.includes(operator));
   for (const { id } of own) await ask(context, moveIns, { kind: 'stop', id });
   return own.map(({ server }) => `The move from ${server.host} is stopped, because ${operator} started it.`);
 });

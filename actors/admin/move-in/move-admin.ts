@@ -8,6 +8,7 @@ import { domainOfAddress } from '../../mail/address.ts';
 import { recordAudit } from '../../operations/audit/record.ts';
 import {
   type AccountLogin,
+  type Entry,
   loginsKeptMs,
   type Method,
   type Move,
@@ -22,7 +23,7 @@ import { holds, reachesPrivateNetworks } from '../access/roles.ts';
 import { seesDomain } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { requireFeature } from '../require-feature.ts';
+import { isFeatureOn, requireFeature } from '../require-feature.ts';
 import { resolveLogins } from './login-list.ts';
 
 const providerHosts = { google: 'imap.gmail.com', microsoft: 'outlook.office365.com' };
@@ -82,8 +83,13 @@ async function loginsOf(context: AdminContext, args: SourceArgs): Promise<readon
     ...login,
     user: user ?? (args.usesLocalPart ? written.slice(0, written.lastIndexOf('@')) : written),
   }));
+  requireDistinctUsers(logins);
+  return logins;
+}
+
+function requireDistinctUsers(logins: readonly Pick<Entry, 'address' | 'user'>[]): void {
   const twins = [...Map.groupBy(logins, ({ user }) => user.toLowerCase()).values()].find(({ length }) => length > 1);
-  if (twins === undefined) return logins;
+  if (twins === undefined) return;
   throw refused('badLoginList', {
     problem: `${twins[0]!.address} and ${twins[1]!.address} would get the mail of the same old mailbox.`,
     fix: 'give each its own login name.',
@@ -123,12 +129,11 @@ async function requireCopying(context: AdminContext, server: OldServer): Promise
   });
 }
 
-const passOf = ({ caller }: AdminContext, keepsLogins: boolean, deletes: boolean): Pass => ({
+const passOf = ({ caller }: AdminContext, deletes: boolean): Pass => ({
   operator: caller.kind === 'local' ? null : caller.name,
   allowsPrivate: reachesPrivateNetworks(caller),
   copiesScripts: holds(caller, 'sieve.write'),
   deletes,
-  keepsLogins,
 });
 
 const summaryOf = (move: Move) => ({
@@ -137,7 +142,7 @@ const summaryOf = (move: Move) => ({
   kind: move.server.method.kind,
   startedMs: move.startedMs,
   counts: move.counts,
-  loginsExpireMs: move.logins > 0 ? move.startedMs + loginsKeptMs : null,
+  loginsExpireMs: move.counts.waiting > 0 ? move.startedMs + loginsKeptMs : null,
 });
 
 export const moveTest = adminRow({
@@ -168,17 +173,16 @@ export const moveStart = adminRow({
   args: sourceArgs.extend({
     excluded: z.array(name).max(50).default([]),
     trains: z.boolean().default(true),
-    keepsLogins: z.boolean().default(false),
   }),
   auditFields: ['host'],
   access: byLogins,
-  async run(context, { excluded, trains, keepsLogins, ...args }) {
+  async run(context, { excluded, trains, ...args }) {
     const server = serverOf(args);
     await requireCopying(context, server);
     const logins = await loginsOf(context, args);
 
     const spec = { server, excluded, trains, domains: domainsOf(logins), isLimited: context.caller.domains !== null };
-    const pass = passOf(context, keepsLogins, false);
+    const pass = passOf(context, false);
     const shared = args.from.kind === 'passwords' ? null : args.secret;
     const added = { id: await ask(context, moveIns, { kind: 'add', spec, pass, logins, secret: shared }) };
 
@@ -209,7 +213,6 @@ export const moveRun = adminRow({
     secret,
     onlyUnfinished: z.boolean().default(false),
     deletes: z.boolean().default(false),
-    keepsLogins: z.boolean().default(false),
   }),
   access: { ...byMove, also: [{ permission: 'mail.write', when: ({ deletes }) => deletes }] },
   async run(context, args) {
@@ -218,9 +221,8 @@ export const moveRun = adminRow({
     const hasPasswords = server.method.kind === 'passwords';
     const logins = await resolveLogins(context, args.passwordList, hasPasswords);
 
-    const known = new Set(
-      (await query(context, moveIns, { kind: 'entries', id: args.id })).map(({ accountId }) => accountId),
-    );
+    const entries = await query(context, moveIns, { kind: 'entries', id: args.id });
+    const known = new Set(entries.map(({ accountId }) => accountId));
     const other = logins.find(({ accountId }) => !known.has(accountId));
     if (other !== undefined)
       throw refused('badLoginList', {
@@ -228,11 +230,20 @@ export const moveRun = adminRow({
         fix: 'start a new move for it.',
       });
 
+    // A retry leaves the other accounts with their earlier names.
+    const users = new Map(logins.map(({ accountId, user }) => [accountId, user]));
+    requireDistinctUsers(
+      entries.map(({ accountId, address, user, state }) => {
+        const isSkipped = args.onlyUnfinished && (state === 'done' || state === 'waiting');
+        return { address, user: isSkipped ? user : (users.get(accountId) ?? user) };
+      }),
+    );
+
     return await ask(context, moveIns, {
       kind: 'run',
       id: args.id,
       onlyUnfinished: args.onlyUnfinished,
-      pass: passOf(context, args.keepsLogins, args.deletes),
+      pass: passOf(context, args.deletes),
       logins,
       secret: hasPasswords ? null : args.secret,
     });
@@ -246,8 +257,8 @@ export const moveList = adminRow({
   args: z.strictObject({}),
   access: { scope: 'filtered' },
   async run(context) {
-    await requireFeature(context, '0.3.0');
-    const all = await query(context, moveIns, { kind: 'list' });
+    // The Overview also asks during a rolling upgrade.
+    const all = (await isFeatureOn(context, '0.3.0')) ? await query(context, moveIns, { kind: 'list' }) : [];
     return {
       moves: all
         .filter((move) => isVisible(context.caller, move))
@@ -272,14 +283,13 @@ export const moveShow = adminRow({
     const active = new Set(
       tasks.filter((task) => lease !== null && task.id === move.id).map(({ accountId }) => accountId),
     );
-    const accounts = entries.map(({ accountId, address, state, copied, onSource, problem, notes, hasLogin }) => ({
+    const accounts = entries.map(({ accountId, address, state, copied, onSource, problem, notes }) => ({
       address,
       state: active.has(accountId) ? ('copying' as const) : state,
       copied,
       onSource,
       problem,
       notes: holds(caller, 'mail.read') ? notes : [],
-      hasLogin,
     }));
     return { ...summaryOf(move), node: active.size > 0 && caller.domains === null ? lease!.node : null, accounts };
   },

@@ -126,6 +126,13 @@ export const operatorSet = adminRow({
       enabled: args.enabled ?? operator.enabled,
       ...(password === undefined ? {} : { passwordHash: await hashOf(context, password) }),
     };
+
+    // A move runs with the rights that its operator had at the start.
+    const { roles, domains } = rights;
+    const losesRole = operator.roles.some((role) => !roles.includes(role));
+    const losesDomain = domains !== null && (operator.domains?.some((domain) => !domains.includes(domain)) ?? true);
+    if (args.enabled === false || losesRole || losesDomain) await stopMovesStartedBy(context, operator.name);
+
     const changed = await ask(context, clusterOperators, { kind: 'update', ...unchanged(operator), ...changes });
     return { ...listed(changed), password: generated, unhostedDomains };
   },

@@ -34,6 +34,8 @@ const tasksMax = 12;
 /** A mailbox that ends the thread each time must not hold up the others permanently. */
 const claimsMax = 10;
 
+const accountStopped = 'The account was secured or offboarded. Check its old mailbox before you retry.';
+
 const leaseKey = ['lease'];
 const moveKey = (id: string) => ['m', id];
 const entryKey = (id: string, accountId: string) => ['e', id, accountId];
@@ -48,7 +50,6 @@ const fresh = {
   onSource: null,
   problem: null,
   notes: [],
-  hasLogin: true,
   claims: 0,
 } as const;
 
@@ -104,7 +105,7 @@ function replaceEntry(turn: Turn, move: Move, before: Entry | null, after: Entry
   if (before !== null) {
     counts[before.state]--;
     if (before.state === 'waiting') turn.delete(queueKey(id, before));
-    if (after?.hasLogin !== true) turn.delete(passwordKey(id, before.accountId));
+    if (after?.state !== 'waiting') turn.delete(passwordKey(id, before.accountId));
     if (after === null) turn.delete(entryKey(id, before.accountId));
   }
 
@@ -114,21 +115,17 @@ function replaceEntry(turn: Turn, move: Move, before: Entry | null, after: Entry
     turn.put(entryKey(id, accountId), after);
     if (after.state === 'waiting') turn.put(queueKey(id, after), { id, accountId, passNumber } satisfies Task);
   }
-  return {
-    ...move,
-    counts,
-    logins: move.logins + Number(after?.hasLogin === true) - Number(before?.hasLogin === true),
-  };
+  return { ...move, counts };
 }
 
 /** Deletes a move that has no account left. */
 function save(turn: Turn, move: Move): null {
-  const { id, logins, startedMs } = move;
-  if (logins === 0) turn.delete(sharedSecretKey(id));
+  const { id, counts, startedMs } = move;
+  if (counts.waiting === 0) turn.delete(sharedSecretKey(id));
 
-  if (Object.values(move.counts).some((count) => count > 0)) {
+  if (Object.values(counts).some((count) => count > 0)) {
     turn.put(moveKey(id), move);
-    turn.setTimer(id, nextCheckMs(turn, startedMs + (logins > 0 ? loginsKeptMs : moveKeptMs)));
+    turn.setTimer(id, nextCheckMs(turn, startedMs + (counts.waiting > 0 ? loginsKeptMs : moveKeptMs)));
   } else {
     turn.delete(moveKey(id));
     turn.clearTimer(id);
@@ -145,10 +142,8 @@ function changeAll(turn: Turn, id: string, change: (entry: Entry) => Entry | nul
   return save(turn, move);
 }
 
-function stopped(entry: Entry, problem: string | null): Entry {
-  if (entry.state === 'waiting') return { ...entry, state: 'stopped', problem, hasLogin: false };
-  return entry.hasLogin ? { ...entry, hasLogin: false } : entry;
-}
+const ended = (entry: Entry, state: 'stopped' | 'failed', problem: string | null): Entry =>
+  entry.state === 'waiting' ? { ...entry, state, problem } : entry;
 
 const commands: CommandTable<Turn, MoveCommand, MoveAnswers> = {
   add(turn, { spec, pass, logins, secret }) {
@@ -163,7 +158,7 @@ const commands: CommandTable<Turn, MoveCommand, MoveAnswers> = {
 
     const id = turn.newId();
     const operators = pass.operator === null ? [] : [pass.operator];
-    let move: Move = { ...spec, id, startedMs: turn.latestMs, passes: 1, operators, counts: noCounts, logins: 0 };
+    let move: Move = { ...spec, id, startedMs: turn.latestMs, passes: 1, operators, counts: noCounts, firstPass: pass };
     if (secret !== null) turn.put(sharedSecretKey(id), secret);
     for (const { accountId, address, user, password } of logins) {
       if (password !== null) turn.put(passwordKey(id, accountId), password);
@@ -180,8 +175,13 @@ const commands: CommandTable<Turn, MoveCommand, MoveAnswers> = {
     return id;
   },
 
-  run(turn, { id, onlyUnfinished, pass, logins, secret }) {
+  run(turn, { id, onlyUnfinished, pass: wanted, logins, secret }) {
     const move = existing(turn, id);
+    const pass = {
+      ...wanted,
+      allowsPrivate: wanted.allowsPrivate && move.firstPass.allowsPrivate,
+      copiesScripts: wanted.copiesScripts && move.firstPass.copiesScripts,
+    };
     const passNumber = move.passes + 1;
     const operators = [...new Set(move.operators.concat(pass.operator ?? []))];
     turn.put(moveKey(id), { ...move, startedMs: turn.latestMs, passes: passNumber, operators } satisfies Move);
@@ -195,7 +195,7 @@ const commands: CommandTable<Turn, MoveCommand, MoveAnswers> = {
 
       const { user = null, password = null } = given.get(entry.accountId) ?? {};
       if (password !== null) turn.put(passwordKey(id, entry.accountId), password);
-      else if (!hasShared && !entry.hasLogin) {
+      else if (!hasShared && entry.state !== 'waiting') {
         answer.withoutLogin++;
         // It must not pass for an account that has had its last pass.
         return entry.state === 'done'
@@ -216,7 +216,9 @@ const commands: CommandTable<Turn, MoveCommand, MoveAnswers> = {
 
   stop: (turn, { id, accountId }) =>
     changeAll(turn, id, (entry) =>
-      accountId === undefined || accountId === entry.accountId ? stopped(entry, null) : entry,
+      accountId === undefined || accountId === entry.accountId
+        ? ended(entry, 'stopped', accountId === undefined ? null : accountStopped)
+        : entry,
     ),
 
   remove: (turn, { id }) => changeAll(turn, id, () => null),
@@ -248,7 +250,7 @@ const commands: CommandTable<Turn, MoveCommand, MoveAnswers> = {
       const after =
         entry.claims < claimsMax
           ? { ...entry, claims: entry.claims + 1 }
-          : stopped(entry, `The copy was interrupted ${claimsMax} times without progress.`);
+          : ended(entry, 'failed', `The copy was interrupted ${claimsMax} times without progress.`);
       save(turn, replaceEntry(turn, existing(turn, task.id), entry, after));
     }
 
@@ -266,9 +268,8 @@ const commands: CommandTable<Turn, MoveCommand, MoveAnswers> = {
       const entry = entryOfTask(turn, task);
       if (entry === null) continue;
 
-      const hasLogin = progress.state === 'waiting' || (progress.state === 'done' && entry.pass.keepsLogins);
       const claims = progress.copied > entry.copied ? 0 : entry.claims;
-      save(turn, replaceEntry(turn, existing(turn, task.id), entry, { ...entry, ...progress, hasLogin, claims }));
+      save(turn, replaceEntry(turn, existing(turn, task.id), entry, { ...entry, ...progress, claims }));
     }
     return tasksOf(turn);
   },
@@ -307,7 +308,7 @@ export const moveInsKind: ActorKind<MoveProtocol> = {
     if (ageMs < loginsKeptMs) save(turn, move);
     else
       changeAll(turn, id, (entry) =>
-        ageMs < moveKeptMs ? stopped(entry, 'Its login expired before the copy was complete.') : null,
+        ageMs < moveKeptMs ? ended(entry, 'failed', 'Its login expired before the copy was complete.') : null,
       );
   },
   repairTimes(turn) {
@@ -325,11 +326,11 @@ export const moveInsRestore: ActorRestore = {
     for await (const { value: move } of actor.rows<Move>(['m'])) {
       const counts = { ...noCounts };
       for await (const { key, value } of actor.rows<Entry>(['e', move.id])) {
-        const entry = stopped(value, 'This server was restored from a backup.');
+        const entry = ended(value, 'stopped', 'This server was restored from a backup.');
         actor.put(key, entry);
         counts[entry.state]++;
       }
-      actor.put(moveKey(move.id), { ...move, counts, logins: 0 } satisfies Move);
+      actor.put(moveKey(move.id), { ...move, counts } satisfies Move);
     }
   },
 };

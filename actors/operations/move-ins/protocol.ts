@@ -39,8 +39,6 @@ export interface Pass {
   readonly allowsPrivate: boolean;
   readonly copiesScripts: boolean;
   readonly deletes: boolean;
-  /** Keeps the login of an account that was copied completely, for a later pass. */
-  readonly keepsLogins: boolean;
 }
 
 export interface MoveSpec {
@@ -53,6 +51,7 @@ export interface MoveSpec {
   readonly isLimited: boolean;
 }
 
+/** A login is stored only while its account is `waiting`, which includes the copy. */
 export type EntryState = 'waiting' | 'done' | 'failed' | 'stopped';
 
 export interface Move extends MoveSpec {
@@ -62,8 +61,8 @@ export interface Move extends MoveSpec {
   /** All operators who have started a pass. */
   readonly operators: readonly string[];
   readonly counts: Readonly<Record<EntryState, number>>;
-  /** The accounts whose login is stored. */
-  readonly logins: number;
+  /** Its operator chose the server, so no later pass has more rights. */
+  readonly firstPass: Pass;
 }
 
 export interface Progress {
@@ -84,7 +83,6 @@ export interface Entry extends Progress {
   readonly user: string;
   readonly passNumber: number;
   readonly pass: Pass;
-  readonly hasLogin: boolean;
   /** The claims of the lease since the last progress. */
   readonly claims: number;
 }

@@ -94,7 +94,7 @@ void test(
     atEnd(t, resume);
     process.kill(pid, 'SIGSTOP');
     await button(page, 'Copy again').click();
-    await submit(page, 'Start copying');
+    await submit(page, 'Start copying', { 'Master password': master.password });
     await button(page, 'Stop').click();
     await submit(page, 'Stop');
     await button(page, 'Retry').click();

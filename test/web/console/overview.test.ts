@@ -4,6 +4,7 @@ import type { BackupOverview, BackupStatus } from '../../../runtime/node/backup-
 import {
   backupFindings,
   domainFindings,
+  moveFindings,
   requestedBackupFindings,
   verdictOf,
 } from '../../../web/console/pages/health/findings.ts';
@@ -40,6 +41,14 @@ void test('overview: a requested backup that failed counts until a later one suc
   const countAt = (changedMs: number): number =>
     requestedBackupFindings([{ ...failed, changedMs }], backups(0, true)).length;
   assert.deepEqual([countAt(1_000), countAt(3_000)], [0, 1]);
+});
+
+void test('overview: a failed account of a move is a fault, and a stopped one is listed', () => {
+  const levelsOf = (failed: number, stopped: number) =>
+    moveFindings([{ id: 'm', host: 'old.test', counts: { waiting: 1, done: 1, failed, stopped } }]).map(
+      ({ level }) => level,
+    );
+  assert.deepEqual([levelsOf(0, 0), levelsOf(0, 1), levelsOf(1, 1)], [[], ['advice'], ['fault']]);
 });
 
 void test('overview: domains are healthy only when all are checked', () => {

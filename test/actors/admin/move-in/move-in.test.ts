@@ -104,16 +104,16 @@ function copyTests(): void {
   });
 
   void test("an admin's move copies scripts with a notice, and a later pass follows a rename and deletes", async () => {
-    const { id, address } = await start(admin, { keepsLogins: true });
+    const { id, address } = await start(admin);
     const { network, source } = mockNetwork();
     await run(network);
     assert.deepEqual([(await world.call(admin, 'sieve-list', { address })).length, await messagesOf(address)], [1, 4]);
 
     source.add('INBOX', 'four', 'five').folder('Work').messages.pop();
-    await world.call(admin, 'move-run', { id, deletes: true });
+    await world.call(admin, 'move-run', { id, passwordList: `${address},x`, deletes: true });
     await world.call(localCaller, 'account-rename', { address, newAddress: 'renamed@a.example' });
     await run(network);
-    assert.partialDeepStrictEqual(await finish(id), { address: 'renamed@a.example', state: 'done', hasLogin: false });
+    assert.partialDeepStrictEqual(await finish(id), { address: 'renamed@a.example', state: 'done' });
     assert.equal(await messagesOf('renamed@a.example'), 5);
   });
 
@@ -169,11 +169,11 @@ function limitTests(): void {
   void test("a domain admin's move gets only public addresses, also when DNS changes", async () => {
     const records = ['10.0.0.1', '192.0.2.7'];
     const { network, dialled } = mockNetwork(records);
-    const { id } = await start(tenant, { keepsLogins: true });
+    const { id, address } = await start(tenant);
     await run(network);
 
     records.pop();
-    await world.call(tenant, 'move-run', { id });
+    await world.call(tenant, 'move-run', { id, passwordList: `${address},x` });
     const literal = await start(tenant, { from: { ...from, host: '::ffff:10.0.0.1' } });
     await run(network);
     assert.deepEqual(dialled, [{ address: '192.0.2.7', family: 4 }]);
@@ -203,6 +203,63 @@ function limitTests(): void {
   });
 }
 
+function laterPassTests(): void {
+  void test("an admin's retry lends no rights to the server that a domain admin chose", async () => {
+    const { id, address } = await start(tenant);
+    const { network, dialled } = mockNetwork(['10.0.0.1', '192.0.2.7']);
+    await world.call(admin, 'move-run', { id });
+    await run(network);
+    await finish(id);
+
+    assert.deepEqual(dialled, [{ address: '192.0.2.7', family: 4 }]);
+    assert.deepEqual(await world.call(admin, 'sieve-list', { address }), []);
+  });
+
+  void test('an emptied old mailbox deletes nothing here', async () => {
+    const { id, address } = await start(admin);
+    const { network, source } = mockNetwork();
+    await run(network);
+
+    source.byPath.delete('Work');
+    source.add('INBOX', 'late').folder('INBOX').messages.splice(0, 2);
+    const stored = await messagesOf(address);
+    await world.call(admin, 'move-run', { id, passwordList: `${address},x`, deletes: true });
+    await run(network);
+
+    const { problem } = await finish(id);
+    assert.ok((await messagesOf(address)) > stored);
+    assert.match(problem, /Nothing was deleted/);
+  });
+
+  void test('a later pass cannot give one old mailbox to two accounts', async () => {
+    await world.call(localCaller, 'account-add', newAccount('yan@b.example'));
+    const { id } = await start(admin, { passwordList: 'zoe@b.example,x\nyan@b.example,y' });
+    const passwordList = 'address,login,password\nyan@b.example,zoe@b.example,x';
+    const { error } = await world.outcome(admin, 'move-run', { id, passwordList });
+    await finish(id);
+    assert.equal(error?.code, 'badLoginList');
+  });
+
+  void test('a move stops when its operator is disabled or loses a role or a domain', async () => {
+    const changes = [
+      { domains: ['a.example', 'b.example'] },
+      { domains: ['b.example'] },
+      { roles: ['support'] },
+      { enabled: false },
+    ];
+    await world.admin.json(['operator', 'add', 'dora', '--role', 'support', '--without-password']);
+    await world.call(localCaller, 'operator-set', { name: 'dora', roles: ['domain-admin'], domains: ['a.example'] });
+
+    const states: string[] = [];
+    for (const change of changes) {
+      const { id } = await start({ ...tenant, name: 'dora' });
+      await world.call(localCaller, 'operator-set', { name: 'dora', ...change });
+      states.push((await finish(id)).state);
+    }
+    assert.deepEqual(states, ['waiting', 'stopped', 'stopped', 'stopped']);
+  });
+}
+
 void describe('moves', () => {
   before(async () => {
     world = await accessWorld();
@@ -213,6 +270,7 @@ void describe('moves', () => {
   after(() => world.stop());
   copyTests();
   limitTests();
+  laterPassTests();
 });
 
 void test('the sockets go to the checked address, and do not resolve the name again', async (t) => {

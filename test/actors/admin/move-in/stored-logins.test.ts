@@ -13,7 +13,7 @@ const server = {
   tlsName: null,
   method: { kind: 'passwords' },
 } as const;
-const pass = { operator: 'olga', allowsPrivate: false, copiesScripts: false, deletes: false, keepsLogins: true };
+const pass = { operator: 'olga', allowsPrivate: false, copiesScripts: false, deletes: false };
 const progress = (state: EntryState) => ({ state, copied: 0, onSource: 0, problem: null, notes: [] });
 
 function started(isShared: boolean = false) {
@@ -41,12 +41,12 @@ function started(isShared: boolean = false) {
     tasks,
     report: (state: EntryState, task = tasks()[0]!) =>
       bench.ask({ kind: 'report', leaseId, reports: [[task, progress(state)]] }),
-    runLast: () =>
+    runAgain: () =>
       bench.ask({
         kind: 'run',
         id,
         onlyUnfinished: false,
-        pass: { ...pass, keepsLogins: false },
+        pass,
         logins: [],
         secret: null,
       }),
@@ -55,12 +55,7 @@ function started(isShared: boolean = false) {
 }
 
 const endings: Record<string, (move: ReturnType<typeof started>) => unknown> = {
-  'the last pass'({ report, runLast, hasSecret }) {
-    report('done');
-    assert.ok(hasSecret());
-    runLast();
-    report('done');
-  },
+  'a complete copy': ({ report }) => report('done'),
   'a failure': ({ report }) => report('failed'),
   'a stop': ({ bench, id }) => bench.ask({ kind: 'stop', id }),
   'its removal': ({ bench, id }) => bench.ask({ kind: 'remove', id }),
@@ -69,10 +64,6 @@ const endings: Record<string, (move: ReturnType<typeof started>) => unknown> = {
     bench.ask({ kind: 'renameAccount', accountId: 'ann', address: 'ann@b.test', domain: 'b.test' }),
   'a restore': ({ bench }) => moveInsRestore.actor(bench.restoredActor()),
   'a month of waiting': ({ bench }) => bench.advance(loginsKeptMs),
-  'a month without the last pass'({ bench, report }) {
-    report('done');
-    bench.advance(loginsKeptMs);
-  },
   'repeated crashes'({ bench }) {
     for (let i = 0; i < 10; i++) bench.ask({ kind: 'claim', node: 'n1' });
   },
@@ -84,7 +75,7 @@ for (const [name, end] of Object.entries(endings)) {
       assert.ok(move.hasSecret());
       await end(move);
       assert.deepEqual([move.hasSecret(), move.tasks()], [false, []]);
-      assert.throws(move.runLast, { code: /moveNeedsLogins|noSuchMove/ });
+      assert.throws(move.runAgain, { code: /moveNeedsLogins|noSuchMove/ });
 
       move.bench.advance(moveKeptMs);
       assert.deepEqual(
@@ -97,6 +88,14 @@ for (const [name, end] of Object.entries(endings)) {
     }
   });
 }
+
+void test('a copy that ends without an operator counts as failed', () => {
+  for (const name of ['a month of waiting', 'repeated crashes']) {
+    const move = started();
+    endings[name]!(move);
+    assert.equal(move.bench.query({ kind: 'get', id: move.id })?.counts.failed, 1, name);
+  }
+});
 
 void test('only a node reads a login, and a jump of the clock does not delete it', () => {
   const { bench, tasks } = started();
@@ -115,9 +114,9 @@ void test('a later pass cannot point a stored master login at another mailbox', 
 });
 
 void test('the result of an earlier pass or an earlier lease does not end a task', () => {
-  const { bench, tasks, report, runLast } = started();
+  const { bench, tasks, report, runAgain } = started();
   const [earlier] = tasks();
-  runLast();
+  runAgain();
   assert.equal(report('done', earlier)?.length, 1);
 
   assert.equal(bench.ask({ kind: 'claim', node: 'n2' }), null);

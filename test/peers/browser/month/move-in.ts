@@ -55,13 +55,18 @@ async function moveIn(office: Office): Promise<void> {
   await shows(page, 'The old server rejected the login');
   await check(office, 'failed move');
 
+  await open(page, 'Overview');
+  await shows(page, 'Not all mailboxes could be copied from localhost');
+  await page.getByText('Open the move').click();
+  await page.getByText('Deleted', { exact: true }).waitFor();
+
   const client = await logIn(old.imapsPort, old.users[0]!, old.caPath);
   await client.append('INBOX', 'Subject: late\r\n\r\nHello\r\n');
   await client.logout();
   await button(page, 'Copy again').click();
-  await shows(page, `No login is stored for ${max}`);
+  await shows(page, 'No login is stored for');
   await check(office, 'final pass');
-  await submit(page, 'Start copying', { 'Accounts and passwords': `${max},${password}` });
+  await submit(page, 'Start copying', { 'Accounts and passwords': `${mia},${password}\n${max},${password}` });
   await shows(page, '2 of 2 accounts copied');
   equal((await listMailbox(node, mia)).length, 6);
   equal((await listMailbox(node, max)).length, 5);

@@ -2,6 +2,7 @@
 import type { DomainFault, DomainHealth } from '../../../../actors/admin/doctor/domain-health.ts';
 import type { AlertsOverview } from '../../../../actors/operations/alerts/overview.ts';
 import type { Task } from '../../../../actors/operations/backup/protocol.ts';
+import type { Move } from '../../../../actors/operations/move-ins/protocol.ts';
 import type { ClusterStatus } from '../../../../cluster/admin/endpoints.ts';
 import type { BackupOverview, BackupStatus } from '../../../../runtime/node/backup-port.ts';
 
@@ -146,6 +147,15 @@ export function requestedBackupFindings(
     return [];
 
   return [finding('fault', 'A requested backup failed.', 'The Backups page gives the reason.', { page: 'backups' })];
+}
+
+export function moveFindings(moves: readonly (Pick<Move, 'id' | 'counts'> & { readonly host: string })[]): Finding[] {
+  return moves.flatMap(({ id, host, counts: { failed, stopped } }) => {
+    const place = { page: 'move-in', rest: `/${id}`, label: 'Open the move' };
+    const detail = 'Some mail may be missing here. Retry the move, or remove it.';
+    if (failed > 0) return [finding('fault', `Not all mailboxes could be copied from ${host}.`, detail, place)];
+    return stopped > 0 ? [finding('advice', `The move from ${host} has stopped accounts.`, detail, place)] : [];
+  });
 }
 
 /** @param listed the problems that other findings already cover */

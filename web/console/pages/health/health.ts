@@ -22,6 +22,7 @@ import {
   finding,
   lastBackupOf,
   levels,
+  moveFindings,
   requestedBackupFindings,
   suggestions,
   verdictOf,
@@ -116,9 +117,10 @@ export function Health(): VNode<any> {
   const requests = useCheck<Answer<'backup-task-list'>>('backup-task-list', 15_000);
   const cluster = useCheck<ClusterStatus>('cluster-status', 5_000);
   const alerts = useCheck<AlertsOverview>('alerts-list', 10_000);
+  const moves = useCheck<Answer<'move-list'>>('move-list', 15_000);
   const doctor = useCheck<Answer<'doctor-cluster'>>('doctor-cluster');
   const reload = (): void => {
-    for (const load of [domains, backups, requests, cluster, alerts, doctor]) load?.reload();
+    for (const load of [domains, backups, requests, cluster, alerts, moves, doctor]) load?.reload();
   };
 
   const ofServer = [
@@ -132,7 +134,12 @@ export function Health(): VNode<any> {
     ...findingsOf(alerts, 'alerts', 'cluster', alertFindings),
     ...(doctor?.value?.advice ?? []).flatMap(({ code }) => suggestions[code] ?? []),
   ];
-  const findings = [...(isLimited ? [] : ofServer), ...findingsOf(domains, 'domains', 'domains', domainFindings)];
+  const findings = [
+    ...(isLimited ? [] : ofServer),
+    ...findingsOf(domains, 'domains', 'domains', domainFindings),
+    // A role without moves can still be told that the server is healthy.
+    ...(moves === null ? [] : findingsOf(moves, 'moves', 'move-in', (list) => moveFindings(list.moves))),
+  ];
 
   return h(
     Fragment,

@@ -56,11 +56,6 @@ const fields = {
     hint: 'One address on each line, or @example.org for everyone in that domain.',
     input: { ...needed, rows: 4 },
   },
-  keepsLogins: {
-    label: 'Keep the logins for another pass',
-    hint: 'For up to 30 days. Otherwise each login is deleted as soon as its mailbox is copied.',
-    input: checkbox,
-  },
   tls: {
     label: 'Encryption',
     value: 'implicit',
@@ -181,7 +176,7 @@ const loginsOf = (values: Values) =>
     : { passwordList: values.addresses, secret: values[values.kind as Kind] || null };
 
 export function NewMovePage(): VNode<any> {
-  const { values, field } = useFields({ keepsLogins: 'on' });
+  const { values, field } = useFields({});
   const [tested, setTested] = useState<{ readonly values: Values; readonly view: VNode<any> } | null>(null);
   const { main, more, help } = layouts[values.kind as Kind];
   const source = {
@@ -215,7 +210,6 @@ export function NewMovePage(): VNode<any> {
       ...source,
       excluded,
       trains: values.trains !== '',
-      keepsLogins: values.keepsLogins !== '',
     });
     navigate(pathOf('move-in', id));
   };
@@ -225,7 +219,7 @@ export function NewMovePage(): VNode<any> {
     {
       title: 'New move',
       description: [
-        'Add the accounts here first. Nothing is changed on the old server. ',
+        'Add the accounts here first. Nothing is changed on the old server. Keep your logins for the final pass: they are deleted here when the copy ends. ',
         helpLink(help, 'How to prepare'),
       ],
     },
@@ -237,7 +231,6 @@ export function NewMovePage(): VNode<any> {
         { onSubmit: start, submitLabel: 'Start copying', actions: h(Button, { onClick: test }, 'Test connection') },
         field('kind'),
         main.map((name) => field(name)),
-        field('keepsLogins'),
         h(
           'details',
           null,
@@ -265,15 +258,15 @@ interface AgainProps {
 export function AgainDialog({ move, onlyUnfinished, mayDelete, onClose }: AgainProps): VNode<any> {
   const { id, kind, host } = move;
   const isStored = move.loginsExpireMs !== null;
-  const { values, field } = useFields({ kind, keepsLogins: onlyUnfinished && isStored ? 'on' : '' });
+  const { values, field } = useFields({ kind });
   const lacking = move.accounts
-    .filter(({ state, hasLogin }) => !hasLogin && !(onlyUnfinished && state === 'done'))
+    .filter(({ state }) => state === 'failed' || state === 'stopped' || (state === 'done' && !onlyUnfinished))
     .map(({ address }) => address);
   const needsLogins = kind === 'passwords' ? lacking.length > 0 : !isStored;
   const names = lacking.length > 5 ? formatCount(lacking.length, 'account') : lacking.join(', ');
 
   const onSubmit = async (): Promise<void> => {
-    const choices = { onlyUnfinished, deletes: values.deletes !== '', keepsLogins: values.keepsLogins !== '' };
+    const choices = { onlyUnfinished, deletes: values.deletes !== '' };
     const { withoutLogin } = await call('move-run', { id, ...loginsOf(values), ...choices });
     if (withoutLogin > 0)
       toast(`Left out ${formatCount(withoutLogin, 'account')} without a password.`, { tone: 'bad' });
@@ -295,8 +288,7 @@ export function AgainDialog({ move, onlyUnfinished, mayDelete, onClose }: AgainP
         ? `No login is stored for ${names}. Enter it again.`
         : 'Leave the next field empty to use the stored logins.',
     ),
-    field(kind, isStored),
+    field(kind, !needsLogins),
     mayDelete && !onlyUnfinished && field('deletes'),
-    field('keepsLogins'),
   );
 }

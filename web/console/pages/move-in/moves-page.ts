@@ -2,7 +2,7 @@
 import { type ComponentChildren, h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
 import { confirmed, showDialog } from '../../../common/dialog.ts';
-import { formatCount, formatNumber, formatTime, Time } from '../../../common/format.ts';
+import { formatCount, formatNumber, Time } from '../../../common/format.ts';
 import { helpLink } from '../../../common/help.ts';
 import { Badge, Card, Facts, Page } from '../../../common/layout.ts';
 import { Link, navigate } from '../../../common/router.ts';
@@ -48,7 +48,7 @@ const facts: readonly Column<Summary>[] = [
   { title: 'Last started', cell: ({ startedMs }) => h(Time, { at: startedMs }) },
   {
     title: 'Logins',
-    cell: ({ loginsExpireMs: at }) => (at === null ? 'Deleted' : `Stored until ${formatTime(at)} at most`),
+    cell: ({ loginsExpireMs: at }) => (at === null ? 'Deleted' : 'Stored until the copy ends'),
   },
 ];
 
@@ -111,14 +111,12 @@ function MoveList(): VNode<any> {
 function actionsOf(move: Move, mayDelete: boolean, reload: () => void): ComponentChildren {
   const { id, counts } = move;
   const isRunning = counts.waiting > 0;
-  const stopLabel = isRunning ? 'Stop' : 'Delete logins';
   const text = 'The logins for the old server are deleted. The mail that was copied stays.';
 
   const again = (onlyUnfinished: boolean): Promise<void> =>
     showDialog((close) => h(AgainDialog, { move, onlyUnfinished, mayDelete, onClose: () => close() })).then(reload);
   const stop = async (): Promise<void> => {
-    if (await confirmed({ title: isRunning ? 'Stop copying?' : 'Delete the logins?', text, submitLabel: stopLabel }))
-      await call('move-stop', { id });
+    if (await confirmed({ title: 'Stop copying?', text, submitLabel: 'Stop' })) await call('move-stop', { id });
     reload();
   };
   const remove = async (): Promise<void> => {
@@ -130,7 +128,7 @@ function actionsOf(move: Move, mayDelete: boolean, reload: () => void): Componen
   return [
     counts.failed + counts.stopped > 0 && h(Button, { kind: 'primary', onClick: () => again(true) }, 'Retry'),
     !isRunning && h(Button, { onClick: () => again(false) }, 'Copy again'),
-    move.loginsExpireMs !== null && h(Button, { onClick: stop }, stopLabel),
+    isRunning && h(Button, { onClick: stop }, 'Stop'),
     !isRunning && h(Button, { kind: 'danger', onClick: remove }, 'Remove'),
   ];
 }
