@@ -10,6 +10,7 @@ import { spreadStartedSettings } from '../../../../../actors/operations/retentio
 import { sweep } from '../../../../../actors/operations/retention/sweep.ts';
 import type { Permission } from '../../../../../runtime/admin/admin-row.ts';
 import { dayMs, hourMs } from '../../../../../runtime/base/durations.ts';
+import { until } from '../../../../support/smtp-until.ts';
 import { ann, bob, type Office, type Slip } from '../slip.ts';
 
 const listed = async (office: Office): Promise<number> => (await office.call('impact-list', {})).impacts.length;
@@ -262,6 +263,8 @@ export default [
       assert.match(await office.run('retention set all --delete-after 7d'), /10 messages.*within 8 days/);
       // So large a step of the clock pauses deletion.
       await office.pass(7 * dayMs);
+      // The policy starts with a timer, which a busy machine fires after `pass` has returned.
+      await until(async () => !(await office.run('retention list')).includes('Until then'));
       assert.match(await office.run('retention resume --yes'), /concerns 10 messages/);
       await sweepNow(office);
       assert.deepEqual(await office.subjects(ann), []);
