@@ -7,7 +7,7 @@ export type UnauthenticatedSubmitter =
   /** Its address is in `smtp.trustedNetworks`. */
   | { readonly kind: 'trusted' }
   /** A program on `sendmail.socket`. The user is null until the program has proved it (`local/user-proof.ts`). */
-  | { readonly kind: 'local'; readonly user: UnixUser | null };
+  | { readonly kind: 'local'; readonly user: UnixUser | null; readonly isPickup?: boolean };
 
 /** What the connection alone says about the client. */
 export type Peer = { readonly kind: 'anonymous' } | UnauthenticatedSubmitter;
@@ -16,6 +16,9 @@ export type Peer = { readonly kind: 'anonymous' } | UnauthenticatedSubmitter;
 export type Client = Peer | { readonly kind: 'authenticated'; readonly account: Account };
 
 export const anonymousPeer: Peer = { kind: 'anonymous' };
+
+/** Whether the client is the node itself, with a file of the sendmail spool. */
+export const isPickup = (client: Client): boolean => client.kind === 'local' && client.isPickup === true;
 
 /** Whether the client may send to domains that are not hosted here. */
 export const mayRelay = ({ kind }: Client): boolean => kind !== 'anonymous';

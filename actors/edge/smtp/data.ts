@@ -11,6 +11,7 @@ import { commitMail } from './commit.ts';
 import type { DataProblem, Dialogue, Transaction, Verb } from './dialogue.ts';
 import { errorReply, type Reply, replies } from './replies.ts';
 import { submitMail } from './submit-mail.ts';
+import { isPickup } from './client.ts';
 import { messageBytesMaxOf } from './limits.ts';
 
 export const dataVerb: Verb = {
@@ -20,7 +21,7 @@ export const dataVerb: Verb = {
     const problem = beginProblem(dialogue, transaction, argument);
     if (problem !== null) return dialogue.reply(problem);
     const collector = collectorFor(dialogue);
-    dialogue.receiveData(collector, (found) => received(dialogue, transaction, collector, found));
+    dialogue.receiveData(collector, endHandler(dialogue, transaction, collector));
   },
 };
 
@@ -41,11 +42,11 @@ function beginChunks(dialogue: Dialogue): void {
   const collector = collectorFor(dialogue);
   if (transaction === null) return dialogue.beginChunks(collector, replies.needMail);
   const problem = beginProblem(dialogue, transaction, '');
-  dialogue.beginChunks(collector, problem ?? ((found) => received(dialogue, transaction, collector, found)));
+  dialogue.beginChunks(collector, problem ?? endHandler(dialogue, transaction, collector));
 }
 
-function collectorFor({ edge, role, clientAddress }: Dialogue): BodyCollector {
-  return new BodyCollector(messageBytesMaxOf(edge, role === 'local'), edge.memory, clientOf(clientAddress));
+function collectorFor({ edge, client, clientAddress }: Dialogue): BodyCollector {
+  return new BodyCollector(messageBytesMaxOf(edge, isPickup(client)), edge.memory, clientOf(clientAddress));
 }
 
 function beginProblem({ edge, clientAddress }: Dialogue, transaction: Transaction, argument: string): Reply | null {
@@ -57,15 +58,28 @@ function beginProblem({ edge, clientAddress }: Dialogue, transaction: Transactio
   return null;
 }
 
+function endHandler(dialogue: Dialogue, transaction: Transaction, collector: BodyCollector): (found: DataProblem | null) => void {
+  const wasLimitKnown = dialogue.edge.settings.sizeLimit !== null;
+  return (found) => {
+    const problem = endProblem(collector, found) ?? (wasLimitKnown ? null : lateSizeProblem(dialogue, collector));
+    received(dialogue, transaction, collector, problem);
+  };
+}
+
+/** Checks a message that began before the node had read the size limit. */
+function lateSizeProblem({ edge, client }: Dialogue, { sizeBytes }: BodyCollector): Reply | null {
+  if (sizeBytes > messageBytesMaxOf(edge, isPickup(client))) return replies.tooBig;
+  return edge.settings.sizeLimit === null && sizeBytes > edge.limits.messageBytesMax ? replies.sizeLimitUnknown : null;
+}
+
 function received(
   dialogue: Dialogue,
   transaction: Transaction,
   collector: BodyCollector,
-  found: DataProblem | null,
+  problem: Reply | null,
 ): void {
   // RFC 5321 §4.1.1.4: the buffers are cleared whatever the reply will be.
   dialogue.transaction = null;
-  const problem = endProblem(collector, found);
   if (problem !== null) {
     collector.release();
     return dialogue.reply(problem);

@@ -3,6 +3,7 @@ import { bearerMechanisms } from '../listener/sasl-bearer.ts';
 import type { Dialogue, Verb } from './dialogue.ts';
 import { replyWhenSettled } from './later-reply.ts';
 import { type Reply, replies } from './replies.ts';
+import { isPickup } from './client.ts';
 import { messageBytesMaxOf } from './limits.ts';
 
 export const ehloVerb: Verb = {
@@ -32,12 +33,13 @@ export function greeting(hostname: string): Reply {
   return { code: 220, enhanced: '', lines: [`${hostname} ESMTP Ringpost`] };
 }
 
-function capabilities({ edge, canStartTls, role, takesPasswords, tls }: Dialogue): Reply {
+function capabilities({ edge, client, canStartTls, role, takesPasswords, tls }: Dialogue): Reply {
   const isSubmission = role === 'submission';
   const lines = [
     edge.hostname,
     'PIPELINING',
-    `SIZE ${messageBytesMaxOf(edge, role === 'local')}`,
+    // RFC 1870 §4: without a number, it says nothing about the limit.
+    edge.settings.sizeLimit === null ? 'SIZE' : `SIZE ${messageBytesMaxOf(edge, isPickup(client))}`,
     '8BITMIME',
     'SMTPUTF8',
     'CHUNKING',

@@ -77,8 +77,8 @@ export interface SmtpSettings {
   /** The settings `sendmail.domain` and `auth.defaultDomain`; '' when not set. */
   readonly sendmailDomain: string;
   readonly defaultDomain: string;
-  /** The setting `limits.messageBytesMax`. */
-  readonly sizeLimit: string;
+  /** The setting `limits.messageBytesMax`; null until a starting node has read it. */
+  readonly sizeLimit: string | null;
 }
 
 export const defaultSettings: SmtpSettings = {
@@ -93,12 +93,17 @@ export const defaultSettings: SmtpSettings = {
   sizeLimit: 'config',
 };
 
-/** The setting does not lower the limit of the sendmail socket, because its spool holds messages that were already accepted. */
+/**
+ * Returns the size above which a message is rejected. That is all that the node can take while the setting is unknown, and for a
+ * file of the sendmail spool, which may have been accepted under a higher setting.
+ */
 export function messageBytesMaxOf(
-  { limits, settings }: { readonly limits: SmtpLimits; readonly settings: SmtpSettings },
-  isLocal: boolean,
+  { limits, settings: { sizeLimit } }: { readonly limits: SmtpLimits; readonly settings: SmtpSettings },
+  isSpooled: boolean,
 ): number {
-  return Math.max(sizeLimitOf(limits, settings.sizeLimit), isLocal ? limits.messageBytesMax : 0);
+  if (sizeLimit === null || (isSpooled && sizeLimit !== 'config'))
+    return limits.messageBytesCeiling ?? limits.messageBytesMax;
+  return sizeLimitOf(limits, sizeLimit);
 }
 
 /** @throws {InvariantError} when the limits contradict each other */

@@ -17,6 +17,7 @@ import { LocalNames } from './local/local-names.ts';
 import { freshAccount, senderRefusal } from './sender-rights.ts';
 import { type PathArgument, parsePathArgument } from './parameters.ts';
 import { type Reply, replies } from './replies.ts';
+import { isPickup } from './client.ts';
 import { messageBytesMaxOf } from './limits.ts';
 
 export const mailVerb: Verb = {
@@ -100,7 +101,7 @@ async function beginForLocalProgram(dialogue: Dialogue, parsed: PathArgument): P
 
 function parameterProblem(
   { parameters }: PathArgument,
-  { edge, role, client, clientAddress, tls }: Dialogue,
+  { edge, client, clientAddress, tls }: Dialogue,
 ): Reply | null {
   const { memory } = edge;
   for (const [name, value] of parameters) {
@@ -108,7 +109,7 @@ function parameterProblem(
       case 'SIZE': {
         // RFC 1870 §3: 1*20DIGIT. The declared size only allows an early rejection. DATA counts the actual bytes.
         if (value === null || !/^\d{1,20}$/.test(value)) return replies.badParameter;
-        if (Number(value) > messageBytesMaxOf(edge, role === 'local')) return replies.tooBig;
+        if (Number(value) > messageBytesMaxOf(edge, isPickup(client))) return replies.tooBig;
         if (!memory.findRoom(clientOf(clientAddress), Number(value))) return replies.memoryFull;
         break;
       }

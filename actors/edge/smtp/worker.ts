@@ -52,8 +52,7 @@ runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
     ownOrigin: config.ownOrigin ?? '',
     dnsServers: config.dnsServers,
     limits: config.limits,
-    // Until the settings are known, a lower SIZE would bounce mail that they allow.
-    settings: { sizeLimit: String(config.limits.messageBytesCeiling ?? 'config'), ...config.settings },
+    settings: { sizeLimit: null, ...config.settings },
     tls: config.tls,
     drainDelayMs: config.drainDelayMs,
     clock: systemClock,

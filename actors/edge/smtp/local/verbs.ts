@@ -42,9 +42,9 @@ async function identify(dialogue: Dialogue, challenge: string): Promise<Reply> {
   return uid === null ? replies.userNotProven : await continueAs(dialogue, uid);
 }
 
-async function continueAs(dialogue: Dialogue, uid: number): Promise<Reply> {
+async function continueAs(dialogue: Dialogue, uid: number, { isPickup = false } = {}): Promise<Reply> {
   const user = (await unixUsers()).find((each) => each.uid === uid) ?? { uid, name: null };
-  dialogue.peer = { kind: 'local', user };
+  dialogue.peer = { kind: 'local', user, isPickup };
   return replies.ok;
 }
 
@@ -53,7 +53,7 @@ export const ownerVerb = localOnly((dialogue, argument) => {
   const secret = pickupSecret();
   // The time that a comparison of digests takes reveals nothing about the secret.
   if (secret === undefined || digest([given]) !== digest([secret])) return dialogue.reply(replies.userNotProven);
-  replyWhenSettled(dialogue, 'XOWNER', continueAs(dialogue, Number(uid)));
+  replyWhenSettled(dialogue, 'XOWNER', continueAs(dialogue, Number(uid), { isPickup: true }));
 });
 
 export const callVerb = localOnly((dialogue, argument) =>

@@ -191,6 +191,14 @@ void test('spool: the postmaster gets the bounce that the sender cannot or will 
   assert.deepEqual([await m.pickUp(), m.files(), m.reached()], [[], [], ['m-ann', 'm-ann', 'm-ann']]);
 });
 
+void test('spool: a lowered size limit refuses new calls, and spares what waits', async (t) => {
+  const limits = { messageBytesMax: 3_000, messageBytesCeiling: 9_000 };
+  const m = await machineFor(t, { limits, settings: { sizeLimit: '1000' } });
+  await m.spooled(['-fbob', 'ann'], hello + 'text\n'.repeat(1_000));
+  assert.deepEqual([await m.pickUp(), m.files(), m.reached()], [[], [], ['m-ann']]);
+  assert.equal((await m.sendmail(['ann'], hello + 'text\n'.repeat(300))).status, 65);
+});
+
 void test('spool: a huge message is reported and kept, without being read', async (t) => {
   const m = await machineFor(t);
   const path = await m.spooled(['-fbob', 'ann']);

@@ -51,6 +51,22 @@ story('a lower size limit spares the message that is being received', {}, async 
   assert.equal((await client.ask('MAIL FROM:<a@remote.example> SIZE=1001')).code, 552);
 });
 
+story(
+  'a node that has not read the size limit names none, and accepts nothing above its key',
+  { limits: { messageBytesMax: 1000, messageBytesCeiling: 9000 } },
+  async (world) => {
+    const data = `${`${'x'.repeat(98)}\r\n`.repeat(50)}.\r\n`;
+    for (const [sizeLimit, code] of [[null, 451], ['config', 552], ['5000', 250]] as const) {
+      world.edge.applySettings({ sizeLimit: null });
+      const client = await world.inData();
+      world.edge.applySettings({ sizeLimit });
+      client.write(data);
+      assert.equal((await client.read()).code, code);
+      assert.equal(/"SIZE \d+"/.test(JSON.stringify(await client.ask('EHLO client.example'))), sizeLimit !== null);
+    }
+  },
+);
+
 story('a mail that goes on and on is cut off', { limits: { messageBytesMax: 1000 } }, async (world) => {
   const client = await world.inData();
   client.write(`${'x'.repeat(98)}\r\n`.repeat(30));
