@@ -21,6 +21,8 @@ const attemptsMax = 3;
 const tasksOf = (view: View): Task[] => view.range<Task>({ prefix: ['t'], limit: tasksMax }).map(({ value }) => value);
 const save = (turn: Turn, task: Task): void => turn.put(['t', task.id], { ...task, changedMs: turn.nowMs });
 const isUnfinished = ({ outcome }: Task): boolean => outcome === null;
+/** A newer task can sort before the one that runs, because the ids of one millisecond have no order. */
+const currentOf = (tasks: readonly Task[]): Task | undefined => tasks.find(({ lease }) => lease !== null) ?? tasks.find(isUnfinished);
 const isStale = (view: View, task: Task): boolean =>
   !isUnfinished(task) && Math.abs(view.nowMs - task.changedMs) > dayMs;
 
@@ -51,7 +53,7 @@ const commands: CommandTable<Turn, TaskCommand, TaskProtocol['answers']> = {
     const tasks = tasksOf(turn);
     for (const task of tasks) if (isStale(turn, task)) turn.delete(['t', task.id]);
 
-    const task = tasks.find(isUnfinished);
+    const task = currentOf(tasks);
     if (task === undefined || (task.lease !== null && !isExpired(task.lease, turn.nowMs))) return null;
     if (task.attempts >= attemptsMax) {
       const { data: error } = tryLater('backupJobInterrupted', {
@@ -68,14 +70,14 @@ const commands: CommandTable<Turn, TaskCommand, TaskProtocol['answers']> = {
   },
 
   renew(turn, { lease, progress }) {
-    const task = tasksOf(turn).find(isUnfinished);
+    const task = currentOf(tasksOf(turn));
     if (task?.lease?.id !== lease) return false;
     save(turn, { ...task, progress, lease: renewedLease(task.lease, turn.nowMs, leaseMs) });
     return true;
   },
 
   finish(turn, { lease, outcome }) {
-    const task = tasksOf(turn).find(isUnfinished);
+    const task = currentOf(tasksOf(turn));
     if (task?.lease?.id === lease) save(turn, { ...task, attempts: 0, lease: null, progress: null, outcome });
     return null;
   },

@@ -1,6 +1,6 @@
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { leaseMs, type TaskOrder } from '../../../../actors/operations/backup/protocol.ts';
+import { leaseMs, type TaskOrder, type TaskProtocol } from '../../../../actors/operations/backup/protocol.ts';
 import { taskQueue, taskQueueRestore } from '../../../../actors/operations/backup/tasks.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
@@ -40,6 +40,22 @@ void test('a task whose node is lost runs again, three times at most, and the lo
   bench.advance(leaseMs);
   equal(claim(), null);
   equal(tasks()[0]!.outcome?.error?.code, 'backupJobInterrupted');
+});
+
+void test('a running task keeps its lease when a new one sorts before it', () => {
+  // The ids of one millisecond have no order, and their time stands still after the clock has gone back.
+  let lastId = 900;
+  const newId = (): string => String(lastId--);
+  const bench = new ActorBench<TaskProtocol>({
+    ...taskQueue,
+    command: (turn, ...rest) => taskQueue.command(Object.assign(turn, { newId }), ...rest),
+  });
+  bench.ask({ kind: 'add', order: { kind: 'create' } });
+  const { lease } = bench.ask({ kind: 'claim', node: 'n1' })!;
+  bench.ask({ kind: 'add', order: { kind: 'list' } });
+
+  equal(bench.ask({ kind: 'claim', node: 'n2' }), null);
+  equal(bench.ask({ kind: 'renew', lease: lease.id, progress: null }), true);
 });
 
 void test('a cancelled task loses its lease', () => {
