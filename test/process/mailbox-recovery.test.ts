@@ -168,6 +168,7 @@ void test('deleted mail comes back by undelete, and a removed account from a bac
   await client.logout();
 
   await run(`account remove ${bob} --yes`);
+  assert.match(JSON.stringify(await run(`${restore} --existing`, 1)), /noSuchAccount/);
   await assert.rejects(login());
   assert.match(JSON.stringify(await run(`account undelete ${bob}`, 1)), /ambiguousMailbox/);
   const [last] = await run('account undelete --list');

@@ -58,7 +58,11 @@ function beginProblem({ edge, clientAddress }: Dialogue, transaction: Transactio
   return null;
 }
 
-function endHandler(dialogue: Dialogue, transaction: Transaction, collector: BodyCollector): (found: DataProblem | null) => void {
+function endHandler(
+  dialogue: Dialogue,
+  transaction: Transaction,
+  collector: BodyCollector,
+): (found: DataProblem | null) => void {
   const wasLimitKnown = dialogue.edge.settings.sizeLimit !== null;
   return (found) => {
     const problem = endProblem(collector, found) ?? (wasLimitKnown ? null : lateSizeProblem(dialogue, collector));
@@ -72,12 +76,7 @@ function lateSizeProblem({ edge, client }: Dialogue, { sizeBytes }: BodyCollecto
   return edge.settings.sizeLimit === null && sizeBytes > edge.limits.messageBytesMax ? replies.sizeLimitUnknown : null;
 }
 
-function received(
-  dialogue: Dialogue,
-  transaction: Transaction,
-  collector: BodyCollector,
-  problem: Reply | null,
-): void {
+function received(dialogue: Dialogue, transaction: Transaction, collector: BodyCollector, problem: Reply | null): void {
   // RFC 5321 §4.1.1.4: the buffers are cleared whatever the reply will be.
   dialogue.transaction = null;
   if (problem !== null) {

@@ -99,10 +99,7 @@ async function beginForLocalProgram(dialogue: Dialogue, parsed: PathArgument): P
   return begin(dialogue, { ...parsed, path: await names.bounceAddress(path) }, names);
 }
 
-function parameterProblem(
-  { parameters }: PathArgument,
-  { edge, client, clientAddress, tls }: Dialogue,
-): Reply | null {
+function parameterProblem({ parameters }: PathArgument, { edge, client, clientAddress, tls }: Dialogue): Reply | null {
   const { memory } = edge;
   for (const [name, value] of parameters) {
     switch (name) {

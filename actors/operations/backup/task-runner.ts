@@ -101,7 +101,6 @@ export class TaskRunner {
         { kind: 'facts' },
         { principal: this.#principal },
       );
-      // The command would create the account again.
       if (!facts.exists)
         return { error: refused('noSuchAccount', 'The account was removed before the restore began.').data };
       args.push(...restoreFlags(order), '--', facts.address);
@@ -121,6 +120,8 @@ export class TaskRunner {
 function restoreFlags({ backupId, folder, into, isDryRun, isSameOwner }: TaskOrder & { kind: 'restore' }): string[] {
   return [
     '--progress',
+    // The account may be removed while the backup is opened. It must not return with its old password.
+    '--existing',
     `--backup=${backupId}`,
     ...(folder === null ? [] : [`--folder=${folder}`]),
     ...(into === null ? [] : [`--into=${into}`]),

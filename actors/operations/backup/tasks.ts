@@ -22,7 +22,8 @@ const tasksOf = (view: View): Task[] => view.range<Task>({ prefix: ['t'], limit:
 const save = (turn: Turn, task: Task): void => turn.put(['t', task.id], { ...task, changedMs: turn.nowMs });
 const isUnfinished = ({ outcome }: Task): boolean => outcome === null;
 /** A newer task can sort before the one that runs, because the ids of one millisecond have no order. */
-const currentOf = (tasks: readonly Task[]): Task | undefined => tasks.find(({ lease }) => lease !== null) ?? tasks.find(isUnfinished);
+const currentOf = (tasks: readonly Task[]): Task | undefined =>
+  tasks.find(({ lease }) => lease !== null) ?? tasks.find(isUnfinished);
 const isStale = (view: View, task: Task): boolean =>
   !isUnfinished(task) && Math.abs(view.nowMs - task.changedMs) > dayMs;
 

@@ -141,6 +141,7 @@ const restore: CliRow = {
     secondOption,
     atOption,
     { flags: '--backup <id>', summary: 'backup from "ringpost backup list" (default: the newest)' },
+    { flags: '--existing', summary: 'fail if the account was removed, instead of creating it again' },
     { flags: '--same-owner', summary: 'confirm that an account or domain that was added again has the same owner' },
     {
       flags: '--enable',

@@ -14,6 +14,7 @@ import type { Folder, FolderId } from '../../../user-data/mailbox/protocol.ts';
 import { sizeOf } from '../../../user-data/mailbox/rows.ts';
 import { chosenBackupId, readBackup, timeOf } from '../../backup/chosen-backup.ts';
 import { openTarget } from '../../backup/target-options.ts';
+import { noSuchAccount } from '../../codes.ts';
 import { encodeFrameHead } from '../message-frames.ts';
 import { withArrivingMail } from './arriving-mail.ts';
 import {
@@ -76,6 +77,8 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
     input.flag('same-owner'),
   );
   const { address } = account;
+  if (state === 'recreated' && input.flag('existing')) throw noSuchAccount(address);
+
   const backedUp = await withArrivingMail(reader, account, await readMailbox(reader, account.mailboxId), (text) =>
     cli.note(`warning: ${text}`),
   );

@@ -56,7 +56,11 @@ story(
   { limits: { messageBytesMax: 1000, messageBytesCeiling: 9000 } },
   async (world) => {
     const data = `${`${'x'.repeat(98)}\r\n`.repeat(50)}.\r\n`;
-    for (const [sizeLimit, code] of [[null, 451], ['config', 552], ['5000', 250]] as const) {
+    for (const [sizeLimit, code] of [
+      [null, 451],
+      ['config', 552],
+      ['5000', 250],
+    ] as const) {
       world.edge.applySettings({ sizeLimit: null });
       const client = await world.inData();
       world.edge.applySettings({ sizeLimit });
