@@ -265,7 +265,7 @@ const byScope = { scope: 'named', domains: namedDomains, defaultsToServer: true,
 
 const addArgs = z.strictObject({
   ...scopeArgs,
-  directions: ruleParts.directions.optional(),
+  directions: ruleParts.directions.default([...directions]),
   conditions: ruleParts.conditions.default([]),
   actions: ruleParts.actions,
   mode: ruleParts.mode.default('enforce'),
@@ -277,11 +277,7 @@ function adding(context: AdminContext, { position: place = Infinity, ...given }:
   return async (others) => {
     const domain = domainOf(given);
     if (domain !== null) await requireDomain(context, domain);
-
-    // The footer of a company does not belong under the mail of its customers.
-    const isOwnFooter = given.conditions.length === 0 && given.actions.every(({ kind }) => kind === 'footer');
-    const rule: Rule = { ...given, domain, directions: given.directions ?? (isOwnFooter ? ['outbound'] : directions) };
-    return inserted(context, others, await resolved(context, rule), place - 1);
+    return inserted(context, others, await resolved(context, { ...given, domain }), place - 1);
   };
 }
 

@@ -27,7 +27,7 @@ const ruleOptions = [
   domainOption,
   {
     flags: '--direction <directions>',
-    summary: `any of ${directions.join(', ')} (default: all; outbound for a footer without conditions)`,
+    summary: `any of ${directions.join(', ')} (a new rule has all)`,
     isRepeatable: true,
   },
   ...partOptions,

@@ -321,15 +321,15 @@ void test('a condition on the names in ZIP files and an HTML footer wait for the
   assert.match((await mixed.cli(wordsOf('rule add legal --footer-html <b>A</b>'))).err, /\[featureOff\]/);
 });
 
-void test('a footer is for outgoing mail by default, and its HTML is cleaned with a warning', async () => {
+void test('a footer has all directions by default, as in 0.2.0, and its HTML is cleaned with a warning', async () => {
   const rule = await json('rule add legal --footer-html <b>%%Name%%</b><img_src=logo.png>');
-  assert.deepEqual(rule.directions, ['outbound']);
+  assert.deepEqual(rule.directions, ['inbound', 'outbound', 'internal']);
   assert.deepEqual(rule.actions, [{ kind: 'footer', text: '%%Name%%', html: '<b>%%Name%%</b>' }]);
   assert.match(rule.warnings.join(' '), /%%Name%% is sent as it is.*a picture without an https address/);
 
   const changed = await json('rule set legal --footer Plain --footer-html-file - --direction inbound,outbound', '<i>A');
   assert.deepEqual(changed.actions, [{ kind: 'footer', text: 'Plain', html: '<i>A</i>' }]);
   assert.match(changed.warnings.join(' '), /also added to incoming mail/);
-  assert.equal((await json('rule add banner --impersonation --footer Careful')).directions.length, 3);
+  assert.equal((await json('rule add banner --footer Careful')).directions.length, 3);
   assert.equal(await codeOf(localCaller, 'rule-add', { name: 'none', actions: [{ kind: 'footer' }] }), 'badArguments');
 });
