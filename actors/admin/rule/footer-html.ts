@@ -5,7 +5,7 @@
  * Cleaning a result changes nothing. The time is linear in the length, which `actionShape` bounds.
  */
 import type { Action } from '../../delivery/rules/protocol.ts';
-import { after, endOfTag, separating, withoutReferences } from '../../mail/mime/html-text.ts';
+import { after, afterEndTag, endOfTag, endTag, separating, withoutReferences } from '../../mail/mime/html-text.ts';
 import { actionShape, footerCharactersMax, invalidRule } from './rule-shape.ts';
 
 type Footer = Extract<Action, { kind: 'footer' }>;
@@ -99,7 +99,7 @@ class FooterWriter {
 
   #closeFrom(depth: number): void {
     for (const { name, href, textAt } of this.#open.splice(depth).reverse()) {
-      this.#html.push(`</${name}>`);
+      this.#html.push(endTag(name));
       if (href === undefined || /^tel:/i.test(href)) continue;
       const target = href.replace(/^\w+:\/*(?:www\.)?|\/$/g, '');
       if (!this.#text.slice(textAt).join('').includes(target)) this.#text.push(` <${href}>`);
@@ -137,7 +137,7 @@ export function cleanFooter(html: string): CleanFooter {
     if (tag[1] === '/') writer.close(name);
     else if (!removedWithContent.has(name)) writer.open(name, html.slice(from, at));
     else {
-      at = after(html, new RegExp(`</${name}\\s*>`, 'gi'), at);
+      at = afterEndTag(html, name, at);
       if (name !== 'title') writer.removed.add(`the element <${name}>`);
     }
     opening.lastIndex = at;

@@ -19,8 +19,7 @@ export function htmlText(html: string): string {
     const isClosing = tag[1] === '/';
     const from = opening.lastIndex;
     if (tag[0] === '<!--') at = after(html, /-->/g, from);
-    else if (invisible.has(name) && !isClosing)
-      at = after(html, />/g, after(html, new RegExp(`</${name}`, 'gi'), from));
+    else if (invisible.has(name) && !isClosing) at = afterEndTag(html, name, from);
     else at = endOfTag(html, from);
     opening.lastIndex = at;
     if (name === 'blockquote') {
@@ -31,6 +30,12 @@ export function htmlText(html: string): string {
   pieces.push(characterData(html.slice(at)));
   return pieces.join('');
 }
+
+export const endTag = (name: string): string => `</${name}>`;
+
+/** Index after the end tag of an element whose content is skipped, or the end of the text. */
+export const afterEndTag = (html: string, name: string, from: number): number =>
+  after(html, />/g, after(html, new RegExp(`</${name}`, 'gi'), from));
 
 /** Index after the next match, or the end of the text. */
 export function after(html: string, pattern: RegExp, from: number): number {

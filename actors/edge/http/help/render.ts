@@ -22,9 +22,11 @@ export function sectionRenderer(file: string): (section: Section) => string {
       // The keyboard must reach whatever scrolls.
       code: ({ text }) => `<pre tabindex="0"><code>${escapeHtml(text)}</code></pre>`,
       table(token) {
-        const html = Renderer.prototype.table.call(this, token).replaceAll(/<th[^>]*><\/th>/g, '<td></td>');
+        const html = Renderer.prototype.table.call(this, token);
         return `<div class="scrolls" tabindex="0">${html}</div>`;
       },
+      // An empty header cell names nothing for a screen reader. `false` selects the default.
+      tablecell: ({ text }) => (text === '' ? '<td></td>' : false),
       link({ href, tokens }) {
         const html = this.parser.parseInline(tokens);
         if (/^https?:\/\//.test(href)) return link(href, html, ' rel="noreferrer"');
