@@ -63,7 +63,8 @@ export const traceSubjects = adminRow({
   permission: 'mail.read',
   summary: 'Find the mail of the last 30 days by words of its subject, in mailboxes and held mail',
   args: z.strictObject({
-    subject: z.string().trim().min(1).max(200),
+    /** Words of the subject. The audit log keeps a field of this name, and shows it only with `mail.read`. */
+    matching: z.string().trim().min(1).max(200),
     from: addressText,
     to: addressText,
     sinceMs: z.int().min(0).default(0),

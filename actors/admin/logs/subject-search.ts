@@ -3,6 +3,7 @@
  * mailboxes, and adds no work to a delivery. Deleted, recalled and preserved mail is left to eDiscovery.
  */
 import { eventsKeptMs } from '../../../runtime/actor/janitor.ts';
+import { fallback } from '../../../runtime/base/errors.ts';
 import { visibleText } from '../../../runtime/cli/units.ts';
 import { heldPartitions, type HeldMessage } from '../../delivery/held-mail/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
@@ -17,7 +18,7 @@ import { allListsOf, ownScopes, pageOfHeld } from '../held/held-admin.ts';
 import { searchedAccount } from './searched-account.ts';
 
 interface SubjectSearch {
-  readonly subject: string;
+  readonly matching: string;
   readonly from: string | null;
   readonly to: string | null;
   readonly sinceMs: number;
@@ -42,6 +43,12 @@ interface Found {
   readonly isCut: boolean;
 }
 
+interface SubjectPage extends Found {
+  /** The accounts whose mailbox could not be searched. */
+  readonly unsearched: readonly string[];
+  readonly next: string | null;
+}
+
 interface Account {
   readonly address: string;
   readonly mailboxId: string;
@@ -52,10 +59,7 @@ const hitsPerPlaceMax = 20;
 const pageHits = 100;
 const pageMs = 3_000;
 
-export async function findSubjects(
-  context: AdminContext,
-  given: SubjectSearch,
-): Promise<Found & { readonly next: string | null }> {
+export async function findSubjects(context: AdminContext, given: SubjectSearch): Promise<SubjectPage> {
   const { clock } = context;
   const endMs = clock.monotonicMs() + pageMs;
   const search = { ...given, sinceMs: Math.max(given.sinceMs, clock.nowMs() - eventsKeptMs) };
@@ -63,16 +67,26 @@ export async function findSubjects(
   const accounts = named === null ? accountsAfter(context, search.after) : [{ ...named, address: named.addresses[0]! }];
 
   let { hits, isCut }: Found = search.after === null ? await inHeldMail(context, search) : { hits: [], isCut: false };
+  const unsearched: string[] = [];
   let last: string | null = null;
   for await (const account of accounts) {
-    if (last !== null && (hits.length >= pageHits || clock.monotonicMs() > endMs)) return { hits, isCut, next: last };
+    if (last !== null && (hits.length >= pageHits || clock.monotonicMs() > endMs))
+      return { hits, isCut, unsearched, next: last };
 
-    const found = await inMailbox(context, account, named === null ? search : { ...search, to: null });
+    last = account.address;
+    // One mailbox that is down, or is being removed, must not hide those after it.
+    const found = await inMailbox(context, account, named === null ? search : { ...search, to: null }).catch(
+      fallback(null),
+    );
+    if (found === null) {
+      unsearched.push(account.address);
+      continue;
+    }
+
     hits = [...hits, ...found.hits];
     isCut ||= found.isCut;
-    last = account.address;
   }
-  return { hits, isCut, next: null };
+  return { hits, isCut, unsearched, next: null };
 }
 
 async function* accountsAfter(context: AdminContext, after: string | null): AsyncIterable<Account> {
@@ -93,7 +107,7 @@ async function inHeldMail(context: AdminContext, search: SubjectSearch): Promise
   const matches = ({ mailId, address, heldMs, subject, from, sender, quarantine }: HeldMessage): boolean =>
     heldMs >= search.sinceMs &&
     view.ofMessage(mailId).ownsAddress(address) &&
-    hasWords([subject], search.subject) &&
+    hasWords([subject], search.matching) &&
     hasWords(view.masked([from, sender]), search.from ?? '') &&
     hasWords(view.masked([address, ...(quarantine?.recipients ?? [])]), search.to ?? '');
 
@@ -113,11 +127,11 @@ async function inHeldMail(context: AdminContext, search: SubjectSearch): Promise
 async function inMailbox(
   context: AdminContext,
   { address, mailboxId }: Account,
-  { subject, from, to, sinceMs }: SubjectSearch,
+  { matching, from, to, sinceMs }: SubjectSearch,
 ): Promise<Found> {
   const conditions: Condition[] = [
     range('arrival', Math.floor(sinceMs / 1_000), Infinity),
-    ...subject.split(/\s+/).map((word) => header('subject', word)),
+    ...matching.split(/\s+/).map((word) => header('subject', word)),
   ];
   if (from !== null) conditions.push(header('from', from));
   if (to !== null) conditions.push({ kind: 'or', conditions: ['to', 'cc', 'bcc'].map((field) => header(field, to)) });

@@ -7,6 +7,7 @@ import type { AdminContext } from '../../../../actors/admin/admin-context.ts';
 import { pageOfHeld } from '../../../../actors/admin/held/held-admin.ts';
 import { heldPartitions, type HeldPosition, newestFirst } from '../../../../actors/delivery/held-mail/protocol.ts';
 import { until } from '../../../../drill/harness/wait.ts';
+import { tryLater } from '../../../../runtime/base/errors.ts';
 import { pagesOf } from '../../../../runtime/base/pages.ts';
 import { type AccessWorld, accessWorld, newAccount, operator } from '../access/access-world.ts';
 import { quarantineMail } from './quarantine-mail.ts';
@@ -90,7 +91,7 @@ void test('the pages of a search return each match once, although partitions sto
 
 void test('a subject is found in mailboxes and held mail, only with mail.read and within the own domains', async () => {
   const found = async (caller: Caller, args: object = {}): Promise<string[]> =>
-    (await world.call(caller, 'trace-subjects', { subject: 'OFFER', ...args })).hits
+    (await world.call(caller, 'trace-subjects', { matching: 'OFFER', ...args })).hits
       .map(({ address, folder }: any) => `${address} ${folder ?? 'held'}`)
       .sort();
   await until('the released copies arrive', async () => (await found(localCaller)).length === 4, 20_000);
@@ -98,11 +99,33 @@ void test('a subject is found in mailboxes and held mail, only with mail.read an
   assert.deepEqual(await found(localCaller, { to: bob, from: 'dan' }), [`${bob} INBOX`, `${bob} held`]);
   assert.deepEqual(await found(localCaller, { after: ann }), [`${bob} INBOX`]);
   assert.deepEqual(await found(localCaller, { from: 'eve' }), []);
-  assert.deepEqual(await found(localCaller, { subject: 'buy' }), []);
+  assert.deepEqual(await found(localCaller, { matching: 'buy' }), []);
 
   await assert.rejects(found(adminOfA), { code: 'notAllowed' });
   const reader = operator('admin', ['a.example']);
   assert.deepEqual(await found(reader), [`${ann} INBOX`, `${ann} held`]);
   assert.deepEqual(await found(reader, { to: bob }), []);
   assert.deepEqual(await found(reader, { after: 'a@b.example' }), []);
+});
+
+void test('the audit log has the words of a search by subject, for readers of mail only', async () => {
+  await world.call(localCaller, 'trace-subjects', { matching: 'salary' });
+  const logOf = async (caller: Caller): Promise<string> => JSON.stringify(await world.call(caller, 'audit', {}));
+  assert.match(await logOf(localCaller), /salary/);
+  assert.doesNotMatch(await logOf(operator('observer')), /salary/);
+});
+
+void test('a mailbox that does not answer is named, and the others are still searched', async (t) => {
+  const { core } = world.admin.context;
+  const query = core.query.bind(core);
+  let failures = 1;
+  t.mock.method(core, 'query', (ref: any, question: any, options: any) =>
+    question.kind === 'folders' && failures-- > 0
+      ? Promise.reject(tryLater('noAnswer', 'The shard has no leader.'))
+      : query(ref, question, options),
+  );
+
+  const { hits, unsearched } = await world.call(localCaller, 'trace-subjects', { matching: 'offer' });
+  assert.deepEqual(unsearched, [ann]);
+  assert.ok(hits.some(({ address, folder }: any) => address === bob && folder === 'INBOX'));
 });

@@ -35,7 +35,14 @@ export function SubjectResults({
   const paging = usePaging(subject);
   const after = paging.cursor ?? null;
   const load = useLoad(
-    () => call('trace-subjects', { subject, from: orNull(from), to: orNull(to), sinceMs: sinceMsOf(hours), after }),
+    () =>
+      call('trace-subjects', {
+        matching: subject,
+        from: orNull(from),
+        to: orNull(to),
+        sinceMs: sinceMsOf(hours),
+        after,
+      }),
     [after],
   );
 
@@ -51,7 +58,13 @@ export function SubjectResults({
       description:
         'From the mailboxes and the held mail, for at most 30 days back. This search is recorded in the audit log.',
     },
-    loaded(load, ({ hits, isCut, next }) => [
+    loaded(load, ({ hits, isCut, unsearched, next }) => [
+      unsearched.length > 0 &&
+        h(
+          Notice,
+          { tone: 'warning' },
+          `These mailboxes could not be searched: ${unsearched.join(', ')}. Try again later.`,
+        ),
       isCut && h(Notice, null, 'More messages may match. Add a word, a sender or a shorter period.'),
       next !== null && h(Notice, null, 'Some mailboxes are not searched yet. Choose Next, or name the recipient.'),
       table({
@@ -59,7 +72,7 @@ export function SubjectResults({
         columns,
         rows: hits.toSorted((a, b) => b.atMs - a.atMs),
         keyOf: (hit) => hits.indexOf(hit),
-        empty: next === null && empty,
+        empty: next === null && unsearched.length === 0 && empty,
       }),
       pager(paging, next),
     ]),
