@@ -45,6 +45,8 @@ export interface DomainFacts {
   readonly sendingHosts: readonly string[];
   /** `host:port` through which mail leaves; '' when it goes straight to the recipients' servers. */
   readonly relay: string;
+  /** The published MX records that name a gateway in front of this server. Only a check knows them. */
+  readonly gatewayMx?: readonly string[];
   /** The relay host of a relay domain, as `host:port`. */
   readonly relayTo?: string | null;
   /** Names of further addresses that mail leaves from; which these are, each node has in its `courier.sources`. */
@@ -76,7 +78,7 @@ export function recordsToPublish(facts: DomainFacts): readonly DnsRecord[] {
   return [
     ...mxHosts.flatMap((host) => hostRecords(host, 'address of the MX host')),
     ...sendingHosts.flatMap((host) => hostRecords(host, 'address of a send-only node')),
-    ...mxHosts.map((host) => mxRecord(facts, host)),
+    ...mxRecords(facts),
     ...trustRecords(facts),
     ...[...mxHosts, ...sendingHosts].filter((host) => host !== facts.domain).map(hostSpfRecord),
     ...clientHostRecords(facts),
@@ -103,17 +105,21 @@ function hostRecords(hostname: string, purpose: string): DnsRecord[] {
 }
 
 /** All alike: any node takes mail for all. */
-function mxRecord({ domain }: DomainFacts, hostname: string): DnsRecord {
-  const why = 'routes mail for the domain to this server';
-  return { purpose: 'mx', type: 'MX', name: domain, value: `${preference} ${hostname}.`, isNeeded: true, why };
+function mxRecords({ domain, mxHosts, gatewayMx = [] }: DomainFacts): DnsRecord[] {
+  const isDirect = gatewayMx.length === 0;
+  const why = `routes mail for the domain to ${isDirect ? 'this server' : 'the gateway in front of this server'}`;
+  const values = isDirect ? mxHosts.map((host) => `${preference} ${host}.`) : gatewayMx;
+  return values.map((value) => ({ purpose: 'mx', type: 'MX', name: domain, value, isNeeded: true, why }));
 }
 
-function trustRecords({ domain, relay, keys, sendingHosts, nowMs }: DomainFacts): DnsRecord[] {
-  const own = ['v=spf1 mx', ...sendingHosts.map((host) => `a:${host}`)].join(' ');
+function trustRecords({ domain, relay, keys, mxHosts, sendingHosts, gatewayMx = [], nowMs }: DomainFacts): DnsRecord[] {
+  // Behind a gateway, `mx` does not authorise the nodes.
+  const listed = gatewayMx.length === 0 ? sendingHosts : [...mxHosts, ...sendingHosts];
+  const own = ['v=spf1 mx', ...listed.map((host) => `a:${host}`)].join(' ');
   const spf = relay === '' ? `${own} -all` : `${own} ${mechanismOf(relay)} ~all`;
   const spfWhy =
     relay === ''
-      ? `SPF: only the MX hosts${sendingHosts.length === 0 ? '' : ' and the listed hosts'} may send mail for the domain`
+      ? `SPF: only the MX hosts${listed.length === 0 ? '' : ' and the listed hosts'} may send mail for the domain`
       : `SPF: mail is sent through ${relay}; replace ${mechanismOf(relay)} with the term that its provider documents`;
   return [
     { purpose: 'spf', type: 'TXT', name: domain, value: spf, isNeeded: true, why: spfWhy },

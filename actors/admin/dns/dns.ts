@@ -123,7 +123,13 @@ export async function factsOf(
   const origin =
     settings['auth.publicUrl']?.value || sharedOrigin(context.ownOrigin, clientHostname) || context.ownOrigin;
   const clients = { clientHostname, services, jmapOrigin: hasJmap ? (origin ?? '') : '' };
-  return { domain, hostname, ...clients, ...hosts, relay, relayTo, sources, keys, nowMs, sts };
+  const gatewayMx = (mx ?? []).filter((record) => isOfGateway(record, settings['inbound.gateways']?.value ?? ''));
+  return { domain, hostname, ...clients, ...hosts, gatewayMx, relay, relayTo, sources, keys, nowMs, sts };
+}
+
+function isOfGateway(mxRecord: string, gateways: string): boolean {
+  const host = mxRecord.slice(mxRecord.indexOf(' ') + 1).toLowerCase();
+  return gateways !== '' && gateways.split(' ').some((name) => `.${host}`.endsWith(`.${name}.`));
 }
 
 /** Returns null if DNS does not answer. The check of the MX record reports that. */

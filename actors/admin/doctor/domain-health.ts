@@ -14,7 +14,7 @@ import { domainsOf } from '../directory.ts';
 import { checkRecords } from '../dns/dns-check.ts';
 import { dnsLookup, type Lookup } from '../dns/dns-lookup.ts';
 import { type RecordPurpose, recordsToPublish } from '../dns/dns-records.ts';
-import { factsOf } from '../dns/dns.ts';
+import { factsOf, publishedMx } from '../dns/dns.ts';
 import { rejectsPostmaster } from './doctor-admin.ts';
 
 /** The purpose of a record stands for a record that is missing or wrong. */
@@ -47,7 +47,7 @@ const resultAgeMsMax = hourMs;
 const checksByNode = new WeakMap<AdminContext['core'], Checks>();
 
 async function faultsOf(context: AdminContext, domain: string, lookUp: Lookup): Promise<DomainFault[]> {
-  const facts = await factsOf(context, domain);
+  const facts = await factsOf(context, domain, { mxOf: (name) => publishedMx(lookUp, name) });
   const faults = new Set<DomainFault>();
 
   // A key that does not sign yet is a normal step of a rotation.

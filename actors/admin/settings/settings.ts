@@ -50,6 +50,7 @@ export const settingsSet = adminRow({
     if (key.trim() === 'inbound.enforce' && value?.trim().toLowerCase() === 'true') {
       await requireFeature(context, 'inboundChecks');
     }
+    if (name === 'inbound.gateways' && value !== null) await requireFeature(context, '0.3.0');
     if (name === 'spam.signals' && value !== null) await requireFeature(context, '0.3.0');
     if (name.startsWith('acme.eab') && value !== null) await requireFeature(context, '0.2.0');
     if (key.trim().startsWith('objects.') && value !== null) await requireFeature(context, 'objectStorage');

@@ -65,6 +65,21 @@ void test('domain health: each missing record is a fault, and a failed lookup is
   assert.deepEqual(await codes(), ['relaySpf']);
 });
 
+void test('domain health: an MX elsewhere is right only for a named gateway, and SPF must then name the server', async (t) => {
+  const { dns, world, codes } = await publishedDomain(t);
+  dns.zone.set('MX example.org', ['5 MX1.filter.example']);
+  dns.zone.set('A mx1.filter.example', ['198.51.100.9']);
+  assert.deepEqual(await codes(), ['mx']);
+
+  await world.json(['set', 'inbound.gateways', 'filter.example.']);
+  assert.deepEqual(await codes(), ['spf'], 'the term mx authorises only the gateway');
+  dns.zone.set('TXT example.org', ['v=spf1 ip4:192.0.2.7 -all']);
+  assert.deepEqual(await codes(), []);
+
+  dns.zone.set('MX example.org', ['5 mx1.otherfilter.example']);
+  assert.deepEqual(await codes(), ['mx']);
+});
+
 void test('domain health: callers share a bounded number of checks, and see only their domains', async (t) => {
   const { dns, world, time, ask } = await publishedDomain(t);
   for (let at = 0; at < 22; at++) await world.json(['domain', 'add', `d${at}.example`]);

@@ -39,6 +39,9 @@ function canonicalSender(entry: string): string | null {
   }
 }
 
+const canonicalGateway = (entry: string): string | null =>
+  entry.includes('@') ? null : canonicalSender(entry.replace(/\.$/, ''));
+
 const perMinute = (byDefault: number, what: string) => ({
   is: count(0, 10_000_000),
   byDefault: String(byDefault),
@@ -63,6 +66,14 @@ export const clientCheckSettings: SettingTable = {
     does:
       'Senders whose mail passes greylisting and the spam score. An entry applies only if SPF or DKIM confirms the sender, and ' +
       'never overrides DMARC. A domain does not include its subdomains.',
+    permission,
+  },
+  'inbound.gateways': {
+    is: listOf('host names or domains, such as filter.example.net', 100, canonicalGateway),
+    byDefault: '',
+    does:
+      'Gateways that receive mail first and pass it to this server. The DNS checks accept an MX record with one of these names, ' +
+      'or with a name below it. It does not change which mail is accepted.',
     permission,
   },
   'inbound.connectionsPerMinuteMax': perMinute(1200, 'Connections that end without an accepted message'),

@@ -53,7 +53,11 @@ const domainWords: Readonly<Partial<Record<DomainFault, Words>>> = {
   ],
   host: ['fault', 'The address record of the server is missing.', 'Other servers cannot find it.'],
   clientHost: ['fault', 'The address record for mail clients is missing.', 'Mail clients cannot find the server.'],
-  mx: ['fault', 'The MX record is missing or wrong.', 'Mail from outside may not reach this server.'],
+  mx: [
+    'fault',
+    'The MX record is missing or wrong.',
+    'Mail from outside may not reach this server. If a gateway receives it first, enter that under Settings, as inbound.gateways.',
+  ],
   spf: ['fault', 'The SPF record is missing or wrong.', distrusted],
   dkim: ['fault', 'The DKIM record is missing or wrong.', distrusted],
   dmarc: ['fault', 'The DMARC record is missing or wrong.', distrusted],
