@@ -12,6 +12,7 @@ import { addresses } from '../../directory/address/protocol.ts';
 import { type Away, type Deputy, mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { holds } from '../access/roles.ts';
 import { ifRuleTarget } from '../access/rule-targets.ts';
+import { isShared } from '../access/rules/accounts.ts';
 import { accountDomains } from '../access/scope.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, type Holder, query, targetOf } from '../directory.ts';
@@ -109,6 +110,12 @@ async function linkDeputy(
     throw refused('badTarget', {
       problem: `${address} cannot be the deputy: it is ${enabled ? 'the same account' : 'disabled'}.`,
       fix: 'name a colleague who can log in.',
+    });
+  }
+  if (mayRead && (await isShared(context, address))) {
+    throw refused('badTarget', {
+      problem: `${address} is a shared mailbox, so its users would get no access.`,
+      fix: 'send it only the copies, or name a colleague.',
     });
   }
   if (!getsCopies && !mayRead) {

@@ -86,6 +86,9 @@ const duties: Holding = {
       })),
   ),
   end: async (context, account, address) => void (await endDuties(context, account, address)),
+  async endUnlisted(context, account, step) {
+    if (step === 'offboard') await runIfOn('0.3.0', endDuties)(context, account);
+  },
   endPermission: 'account.write',
   secure: { unchanged: 'Only an operator can name a deputy. An intruder could read that mail too.' },
   offboard: 'end',

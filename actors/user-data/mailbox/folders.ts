@@ -26,7 +26,7 @@ import {
   tooMuchDeletedMail,
 } from './refusals.ts';
 import { adoptRetention, isKeptFull, removeAndKeep } from './retention.ts';
-import { forgetRights, grants, inheritRights } from './rights.ts';
+import { deputyGrants, forgetRights, grants, inheritRights } from './rights.ts';
 import { folderNameKey, inboxId, type MessageRow, rootId, sweepKey, type SweepRow } from './rows.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
@@ -149,7 +149,7 @@ export function deleteFolder(turn: Turn, command: Command<'deleteFolder'>): Reco
   const granted = grants(turn);
   const mayHaveKept = box.head.hasKept === true ? folder.row.uidNext > 1 : keepMs !== 0 && folder.row.messages > 0;
   if (mayHaveKept) keepFolder(turn, folderId, granted);
-  rememberGone(box, folder, granted);
+  rememberGone(box, folder, [...granted, ...deputyGrants(turn)]);
   forgetFolderMetadata(box, folderId, granted);
   forgetRights(turn, folderId);
   countFolderChange(box.head);

@@ -9,23 +9,14 @@ import { partCharactersMax } from './folder-names.ts';
 import { keptPathOf, protectionOf } from './kept-folders.ts';
 import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
 import { type FolderId, type Grant, type Protection, type RecoveryNote, type Rights, rightsOn } from './protocol.ts';
-import { grants, restrictRights } from './rights.ts';
-import { awayInEffect, folderKey, type FolderRow, grantInEffect } from './rows.ts';
+import { deputyGrants, grants, restrictRights } from './rights.ts';
+import { folderKey, type FolderRow } from './rows.ts';
 import { pathOf, subscribedFolder } from './target-folders.ts';
 
 const privateSuffix = ' (private)';
 
 const formerRights = ({ rights }: Protection, grant: Grant): Rights =>
   rights === null ? '' : (rights.find(([accountId]) => accountId === grant.accountId)?.[1] ?? grant.rights);
-
-/** Returns the rights of the deputy of an owner who is away, if there is one. */
-function deputyGrants(view: View): Grant[] {
-  const deputy = awayInEffect(view)?.deputy;
-  if (deputy?.mayRead !== true) return [];
-
-  const grant = grantInEffect(view, deputy.accountId);
-  return grant === undefined ? [] : [{ ...grant, accountId: deputy.accountId }];
-}
 
 /** Limits the rights on a folder to the former ones, and adds the former uses. */
 function protect(box: OpenMailbox, folder: OpenFolder, former: Protection, notes: RecoveryNote[]): void {

@@ -10,6 +10,7 @@ import {
   awayKey,
   folderKey,
   type FolderRow,
+  grantKey,
   type GrantRow,
   type HeadRow,
   headKey,
@@ -85,10 +86,20 @@ function narrowed(actor: RestoredActor, before: GrantRow, now: GrantRow): GrantR
 /** The timer of the absence stays, and ends the filtering. */
 function endAway(actor: RestoredActor, later: LaterActor): boolean {
   const away = actor.get<Away>(awayKey);
-  if (away === undefined || JSON.stringify(away) === JSON.stringify(later.get(awayKey))) return false;
+  if (away === undefined) return false;
+  if (JSON.stringify(away) === JSON.stringify(later.get(awayKey)) && !lacksDenial(actor, later, away)) return false;
 
   actor.delete(awayKey);
   return away.untilMs > actor.nowMs;
+}
+
+/** Returns true if the deputy would read a folder that the newer backup denies. */
+function lacksDenial(actor: RestoredActor, later: LaterActor, { deputy }: Away): boolean {
+  if (deputy?.mayRead !== true) return false;
+
+  const key = grantKey(deputy.accountId);
+  const restored = new Map(actor.get<GrantRow>(key)?.folders);
+  return (later.get<GrantRow>(key)?.folders ?? []).some(([id, rights]) => !rights.includes('r') && !restored.has(id));
 }
 
 function stopScript(actor: RestoredActor, later: LaterActor): boolean {

@@ -152,7 +152,8 @@ export type RightsCommand =
 export type RightsQuery =
   /** Everything that LIST needs from the user's own mailbox. */
   | { readonly kind: 'listing' }
-  | { readonly kind: 'grants' }
+  /** `withDeputy` adds the rights that last only while the owner is away. */
+  | { readonly kind: 'grants'; readonly withDeputy?: true }
   | { readonly kind: 'sharedFolders'; readonly accountId: string }
   /** An empty `name` asks only for the rights on the mailbox. */
   | { readonly kind: 'folderAccess'; readonly accountId: string; readonly name: string }

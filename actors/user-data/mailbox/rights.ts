@@ -12,6 +12,7 @@ import { findMailbox, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import {
   type Away,
   type FolderId,
+  hasAnyRight,
   type MailboxAnswers,
   type MailboxCommand,
   mailboxes,
@@ -23,6 +24,7 @@ import { badId, ownerRights, tooManyFolderRights, tooManyGrantees } from './refu
 import { entireMailbox, type Grant, type PassedOnRights, type Rights, rightsIn, rightsOn } from './rights-protocol.ts';
 import {
   absenceKey,
+  awayInEffect,
   awayKey,
   folderKey,
   type FolderRow,
@@ -52,7 +54,7 @@ export function setRights(turn: Turn, command: Command<'setRights'>): MailboxAns
   const endsAbsence = isGrant && turn.get(absenceKey(accountId)) !== undefined;
   const current = stored ?? { rights: '', folders: [] };
   const before = endsAbsence ? onlyRestrictions(current, folderId === entireMailbox ? command.rights : '') : current;
-  const after = changed(before, command);
+  const after = changed(before, pinnedForDeputy(turn, before, command));
   if (stored === undefined && !isEmpty(after) && grants(turn).length >= granteesMax) throw tooManyGrantees(granteesMax);
   store(turn, accountId, after, passedOnAfter(before, after, command));
   if (endsAbsence) endAbsence(turn, accountId);
@@ -64,6 +66,17 @@ export function setRights(turn: Turn, command: Command<'setRights'>): MailboxAns
 function onlyRestrictions(grant: GrantRow, granted: Rights): GrantRow {
   const restricted = grant.folders.filter(([, rights]) => rights === '' || without(grant.rights, rights) !== '');
   return { rights: '', folders: restricted.map(([id, rights]) => [id, without(rights, without(rights, granted))]) };
+}
+
+/** A deputy reads each folder that has no entry, so a restriction needs one even if it equals the stored rights on the mailbox. */
+function pinnedForDeputy(view: View, grant: GrantRow, command: Command<'setRights'>): Command<'setRights'> {
+  const { accountId, folderId, mode } = command;
+  if (mode === 'inherit' || deputyGrants(view)[0]?.accountId !== accountId) return command;
+
+  const rights = combine(rightsOn(grant, folderId), command);
+  const decidesReading =
+    mode === 'replace' || hasEntry(grant, folderId) || (mode === 'remove' && hasAnyRight(command.rights, 'lr'));
+  return decidesReading && without('lr', rights) !== '' ? { ...command, mode: 'pin', rights } : command;
 }
 
 function changed(grant: GrantRow, command: Command<'setRights'>): GrantRow {
@@ -259,6 +272,22 @@ export function forgetRights(turn: Turn, folderId: FolderId): void {
 export function grants(view: View): readonly Grant[] {
   const rows = view.range<GrantRow>({ prefix: ['acl'], limit: granteesMax });
   return rows.map(({ key, value }) => ({ accountId: String(key[1]), ...value }));
+}
+
+/** Returns the rights of the deputy of an owner who is away, if there is one. */
+export function deputyGrants(view: View): Grant[] {
+  const deputy = awayInEffect(view)?.deputy;
+  if (deputy?.mayRead !== true) return [];
+
+  const grant = grantInEffect(view, deputy.accountId);
+  return grant === undefined ? [] : [{ ...grant, accountId: deputy.accountId }];
+}
+
+export function listGrants(view: View, { withDeputy }: Query<'grants'>): readonly Grant[] {
+  const [deputy] = withDeputy === true ? deputyGrants(view) : [];
+  if (deputy === undefined) return grants(view);
+
+  return [...grants(view).filter(({ accountId }) => accountId !== deputy.accountId), deputy];
 }
 
 function grantOf(view: View, accountId: string): (GrantRow & { readonly ownerId: string }) | null {

@@ -55,16 +55,30 @@ export async function changeRights(
   }
 }
 
+interface WantedGrants {
+  readonly withDeputy?: true;
+}
+
 export type NamedGrant = Grant & { readonly account: AccountFacts };
 
 /** Returns the grants of the accounts that exist, sorted by their current addresses. */
-export async function grantsOf(requester: Requester, mailboxId: string): Promise<readonly NamedGrant[]> {
-  const existing = (await allGrants(requester, mailboxId)).filter(({ account }) => account.exists);
+export async function grantsOf(
+  requester: Requester,
+  mailboxId: string,
+  wanted: WantedGrants = {},
+): Promise<readonly NamedGrant[]> {
+  const existing = (await allGrants(requester, mailboxId, wanted)).filter(({ account }) => account.exists);
   return existing.sort((a, b) => (a.account.address < b.account.address ? -1 : 1));
 }
 
-async function allGrants({ core, options }: Requester, mailboxId: string): Promise<readonly NamedGrant[]> {
-  const grants = await core.query(mailboxes.ref(mailboxId), { kind: 'grants' }, options).catch(nullIfUnsupported);
+async function allGrants(
+  { core, options }: Requester,
+  mailboxId: string,
+  wanted: WantedGrants = {},
+): Promise<readonly NamedGrant[]> {
+  const grants = await core
+    .query(mailboxes.ref(mailboxId), { kind: 'grants', ...wanted }, options)
+    .catch(nullIfUnsupported);
   return await Promise.all(
     (grants ?? []).map(async (grant) => ({
       ...grant,

@@ -33,9 +33,9 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
   }
 
   writeFileSync(join(directory, 'out.sieve'), 'redirect "thief@example.net";');
-  const names = ['ann', 'left', 'gone', 'robbed'];
+  const names = ['ann', 'left', 'gone', 'robbed', 'ill'];
   await run('domain add example.org', ...names.map((name) => `account add ${name}@`));
-  const [ann, left, gone, robbed] = await Promise.all(
+  const [ann, left, gone, robbed, ill] = await Promise.all(
     names.map((name) => mailboxOf(world.context, `${name}@example.org`)),
   );
   await run(
@@ -43,6 +43,7 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
     'account set robbed@ --forward ann@',
     `sieve put robbed@ ${directory}/out.sieve`,
     'account away robbed@ --until 2099-01-01 --deputy ann@ --access',
+    'account away ill@ --until 2099-01-01 --deputy ann@ --access',
     'shared grant ann@ left@ read',
     'shared grant ann@ robbed@ write',
     'group create team@ ann@ gone@',
@@ -60,6 +61,7 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
     'account remove gone@ --yes',
     'account secure robbed@',
     'shared grant ann@ robbed@ none --folder INBOX',
+    'shared grant ill@ ann@ none --folder Sent',
     'legal-hold add ann@ --name falcon',
     'operator set eve --disable --role desk',
     'operator revoke eve --all',
@@ -99,6 +101,7 @@ void test('a leaver, an intruder and a former operator stay out, and a later leg
   assert.equal(read('address', 'robbed@example.org', 'resolve').target.forward, undefined);
   assert.doesNotMatch(JSON.stringify(read('mailbox', robbed!.mailboxId, 'filter')), /thief/);
   assert.equal(read('mailbox', robbed!.mailboxId, 'away'), null);
+  assert.equal(read('mailbox', ill!.mailboxId, 'away'), null);
   assert.equal(read('sign-in', signIn.key, 'identity').user, blockedUser);
   const [eve] = read('operators', 'cluster', 'list');
   assert.deepEqual([eve.enabled, eve.roles], [false, ['desk']]);

@@ -221,7 +221,9 @@ export const samples: Readonly<Record<string, Sample>> = {
   delegates: { endsAt: 'remove', give: by('account-send-as', { address: bob, grant: [ann], revoke: [] }) },
   moves: {
     endsAt: 'secure',
-    give: runIfOn('0.3.0', (context) => call(context, 'move-start', { from: { kind: 'passwords', host: 'old.test' }, passwordList: `${ann},telltale` })),
+    give: runIfOn('0.3.0', (context) =>
+      call(context, 'move-start', { from: { kind: 'passwords', host: 'old.test' }, passwordList: `${ann},telltale` }),
+    ),
   },
   webhooks: { endsAt: 'offboard', give: by('webhook-add', { url: 'https://hooks.test/telltale', account: ann }) },
   rules: {

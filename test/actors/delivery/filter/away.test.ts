@@ -152,6 +152,29 @@ void test('slips are refused, and a forward that bypasses the mailbox is reporte
   assert.match((await setAway(ann, bob)).notes.join(), /without keeping a copy/);
 });
 
+void test('offboarding a deputy also ends the duties in domains that the operator does not see', async () => {
+  const ann = await world.account();
+  const dee = 'dee@branch.example';
+  await run('domain add branch.example');
+  await run(`account add ${dee}`);
+  await setAway(ann, dee);
+  assert.equal(await isCopied(await world.send([ann])), true);
+
+  await call(world.admin.context, 'account-offboard', { address: dee }, operator('domain-admin', ['branch.example']));
+  await run(`account enable ${dee}`);
+  assert.equal(await isCopied(await world.send([ann])), false);
+  assert.deepEqual(await seenBy(dee, ann), []);
+});
+
+void test('a shared mailbox can get the copies, but no access', async () => {
+  const ann = await world.account();
+  await run('shared create team@example.org');
+  await assert.rejects(setAway(ann, 'team@example.org'), { code: 'badTarget' });
+
+  await setAway(ann, 'team@example.org', { mayRead: false });
+  assert.equal(await isCopied(await world.send([ann])), true);
+});
+
 void test('each part needs the rights of its own command, and the owner and the audit log are told', async () => {
   const { context } = world.admin;
   const ann = await world.account();
