@@ -71,7 +71,7 @@ async function markAway(office: Office): Promise<void> {
   for (const each of [address, deputy]) await arrival(office, each, 'For Maud');
   deepEqual(await mailboxesOf(office, deputy), [address, deputy]);
 
-  await button(page, 'Is back').click();
+  await button(page, 'End absence').click();
   await button(page, 'Mark as away').waitFor();
   deepEqual(await mailboxesOf(office, deputy), [deputy]);
 }

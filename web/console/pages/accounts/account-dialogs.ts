@@ -146,7 +146,7 @@ export const changeQuota = ({ address, quotaBytes }: Account) =>
       quota: {
         label: 'Quota in GB',
         value: String(Number((quotaBytes / gigabyte).toPrecision(6))),
-        hint: '0 means no limit. A full mailbox defers new mail.',
+        hint: '0 means no limit. While a mailbox is full, new mail is delayed, and may return to its sender.',
         input: { ...quotaInput, required: true },
       },
     },

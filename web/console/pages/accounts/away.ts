@@ -28,7 +28,7 @@ export function AwayCard({ account }: { readonly account: Answer<'account-show'>
   const actions = holds('account.write') &&
     current !== undefined && [
       h(Button, { isSmall: true, onClick: edit }, current === null ? 'Mark as away' : 'Change absence'),
-      current !== null && h(Button, { isSmall: true, kind: 'primary', onClick: end }, 'Is back'),
+      current !== null && h(Button, { isSmall: true, kind: 'primary', onClick: end }, 'End absence'),
     ];
 
   return h(

@@ -87,7 +87,9 @@ export function ForwardCard({
       facts: [
         [
           'Forwarded to',
-          forward === null ? muted('None') : [forward.targets.join(', '), forward.isPaused && ' (paused)'],
+          forward === null
+            ? muted('No permanent forward')
+            : [forward.targets.join(', '), forward.isPaused && ' (paused)'],
         ],
         ['Keeps a copy', forward && (forward.keepsCopy ? 'Yes' : 'No')],
         ['Colleagues', itemLink('shared', address, 'Share this mailbox')],

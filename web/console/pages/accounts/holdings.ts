@@ -38,7 +38,7 @@ const groups: Readonly<Record<ListedHolding['group'], Group>> = {
   out: {
     title: 'Filters, forwarding and sharing',
     verb: 'Turn off',
-    empty: 'No forwards, filters, shares or waiting mail.',
+    empty: 'No forwards, filters, shares or waiting mail, apart from any under Absence.',
   },
   addresses: { title: 'Addresses', verb: 'Remove', empty: 'No aliases.' },
   data: { title: 'Stored data', verb: 'Remove' },

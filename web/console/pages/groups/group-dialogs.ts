@@ -47,7 +47,7 @@ const ruleFields = ({ posting, others }: Pick<Group, 'posting' | 'others'>) => (
       hint:
         value === 'anyone'
           ? ''
-          : 'A sender counts only if they are logged in, or if their domain vouches for the message.',
+          : 'If customers write to this address, choose Anyone. Otherwise a sender counts only if they are logged in, or if their domain vouches for the message.',
     })),
   },
   others: {

@@ -158,7 +158,7 @@ function SharedRights({ address }: { readonly address: string }): VNode<any> {
           columns,
           rows: users,
           keyOf: (row) => row.user ?? users.indexOf(row),
-          empty: h(Empty, { title: 'No user can open this mailbox yet', icon: 'users' }),
+          empty: h(Empty, { title: 'This mailbox has no added users yet', icon: 'users' }),
         }),
       ),
     ),

@@ -163,8 +163,10 @@ function fromOf(values: Values): Args<'move-test'>['from'] {
   if (kind === 'microsoft') return { kind, tenant: values.tenant, clientId: values.clientId };
 
   const tls = values.tls as 'implicit' | 'starttls';
-  const port = Number(values.port) || (tls === 'implicit' ? 993 : 143);
-  const place = { host: values.host, port, tls, caPem: orNull(values.caPem), tlsName: orNull(values.tlsName) };
+  // Providers often write their server as `imap.example.org:993`.
+  const [, host = values.host, typedPort] = /^([^:]+):(\d+)$/.exec(values.host.trim()) ?? [];
+  const port = Number(values.port) || Number(typedPort) || (tls === 'implicit' ? 993 : 143);
+  const place = { host, port, tls, caPem: orNull(values.caPem), tlsName: orNull(values.tlsName) };
   return kind === 'passwords'
     ? { kind, ...place }
     : { kind, ...place, user: values.user.trim(), separator: orNull(values.separator) };

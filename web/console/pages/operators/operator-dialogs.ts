@@ -47,7 +47,11 @@ export async function addOperator(): Promise<void> {
     text: 'The operator sets up a second factor at the first sign-in.',
     submitLabel: 'Create operator',
     fields: {
-      name: { label: 'Name', input: { required: true, autocomplete: 'off', autocapitalize: 'off' } },
+      name: {
+        label: 'Name',
+        hint: 'Used to sign in, such as ann or ann@example.org. No spaces.',
+        input: { required: true, autocomplete: 'off', autocapitalize: 'off' },
+      },
       ...(await rightsFields(null)),
       password: passwordField,
     },

@@ -9,6 +9,7 @@ import { Empty, loaded } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
 import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
+import { withClickPaths } from '../../click-paths.ts';
 import { type Answer, type Args, call, useMay } from '../endpoints.ts';
 import { importSenders } from '../import/kinds.ts';
 import { askForm, muted, pastedAddresses, rowButton, twoLines } from '../parts.ts';
@@ -62,6 +63,10 @@ const columns: readonly Column<Entry>[] = [
 
 const ownerOf = (domain: string | null): { domain?: string } => (domain === null ? {} : { domain });
 
+/** The server's own warning names a flag of the command. */
+const allowWarning =
+  'This allows only mail that proves its sender with SPF or DKIM. If their mail is still stopped, add them again with “Network of their servers”.';
+
 async function store({ list, domain }: Target, entries: Args<'block-add'>['entries']): Promise<void> {
   let added = 0;
   let warning: string | null = null;
@@ -75,7 +80,7 @@ async function store({ list, domain }: Target, entries: Args<'block-add'>['entri
   toast(
     `Added ${formatCount(added, 'entry', 'entries')}.${existed > 0 ? ` Already listed: ${formatNumber(existed)}.` : ''}`,
   );
-  if (warning !== null) toast(warning, { tone: 'bad' });
+  if (warning !== null) toast(list === 'allow' ? allowWarning : withClickPaths(warning), { tone: 'bad' });
 }
 
 const add = (target: Target) =>

@@ -103,7 +103,8 @@ function fromCell(hit: Hit): VNode<any> | string {
   const [address, name] = [textOf(hit, 'headerFrom', 'from'), textOf(hit, 'fromName')];
   if (address === '') return muted(hit['from'] === '' ? 'No sender' : '–');
   // Anyone can write any From field, so the envelope sender stays in view.
-  const envelope = 'headerFrom' in hit && `sent by ${textOf(hit, 'from') || '<>'}`;
+  const sender = textOf(hit, 'from');
+  const envelope = 'headerFrom' in hit && (sender === '' ? 'no return address' : `sent by ${sender}`);
   const more = [name, envelope].filter(Boolean).join(' · ');
   return more === '' ? address : h('span', { class: 'wraps' }, twoLines(address, more));
 }
