@@ -10,7 +10,7 @@ import { writeCertificate } from '../../../support/process-certificate.ts';
 import { atEnd, tempDir } from '../../../support/process-place.ts';
 import { logIn, startDovecot, writeFolder } from '../../dovecot.ts';
 import { button, open, shows, submit } from '../pages/world.ts';
-import { addPerson, check, type Office, type Task } from './office.ts';
+import { addPerson, check, eventually, type Office, type Task } from './office.ts';
 
 const password = 'old,(pä"ss$*;';
 
@@ -45,7 +45,10 @@ async function moveIn(office: Office): Promise<void> {
   await enterServer(page, old.imapsPort, old.caPath);
   const buffer = Buffer.from(`${mia};${password}\r\n${max};mistyped\r\n`, 'latin1');
   await page.getByLabel('Or choose a file').setInputFiles({ name: 'logins.csv', mimeType: 'text/csv', buffer });
-  await page.waitForFunction('document.querySelector("textarea").value !== ""');
+  await eventually(
+    'the file is read',
+    async () => (await page.getByLabel('Accounts and passwords').inputValue()) !== '',
+  );
   await button(page, 'Test connection').click();
   await shows(page, `The login for ${mia} works`);
   await check(office, 'new move');
