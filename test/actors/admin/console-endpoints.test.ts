@@ -4,6 +4,7 @@ import { type Caller, localCaller } from '../../../actors/admin/access/caller.ts
 import { accountImport } from '../../../actors/admin/account/account-admin.ts';
 import { accountSearch, accountShow } from '../../../actors/admin/account/account-search.ts';
 import { settingsDescribe } from '../../../actors/admin/settings/settings-describe.ts';
+import { tryLater } from '../../../runtime/base/errors.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 import { parseSetting } from '../../support/tables.ts';
 
@@ -102,7 +103,7 @@ void describe('the endpoints behind the console pages', () => {
     for (const [text, expected] of Object.entries({ smith: last, ösmi: last.slice(1) })) {
       assert.partialDeepStrictEqual(await search(text), { addresses: expected, next: null });
     }
-    t.mock.method(large.context.core, 'inspect', () => Promise.reject(new Error('A shard is down.')));
+    t.mock.method(large.context.core, 'inspect', () => Promise.reject(tryLater('busy', 'A shard is down.')));
     const first = await search('zoe');
     assert.deepEqual(first.addresses, []);
     assert.partialDeepStrictEqual(await search('zoe', first.next), { addresses: last.slice(1), next: null });

@@ -9,7 +9,10 @@ function drawn(isErrTerminal: boolean, share: number | null): string {
   const err = (part: string): void => {
     text += part;
   };
-  startProgress({ isErrTerminal, err } as CliIo, new FakeClock(), 'shards done', true).report(64, share);
+  startProgress({ isErrTerminal, err, environment: {} } as CliIo, new FakeClock(), 'shards done', true).report(
+    64,
+    share,
+  );
   return text;
 }
 
