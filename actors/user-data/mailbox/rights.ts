@@ -251,7 +251,8 @@ export function restrictRights(
   const grant = stored ?? { rights: '', folders: [] };
   const current = rightsOn(grant, folderId);
   const rights = without(current, without(current, allowed));
-  const needsPin = pins && (stored !== undefined || allowed === '') && !hasEntry(grant, folderId);
+  // A deputy has no stored grant, and reads each folder that has no entry.
+  const needsPin = pins && (stored !== undefined || !allowed.includes('r')) && !hasEntry(grant, folderId);
   if (rights === current && !needsPin) return rights;
   if (stored === undefined && grants(turn).length >= granteesMax) return rights;
 

@@ -182,3 +182,15 @@ void test('a recovered folder has the minimum of its former uses, and its parent
   remove(box, 'Archive/2020');
   assert.equal(box.query({ kind: 'preservation' })?.messages, 1);
 });
+
+void test('a recovered folder stays closed to a deputy who could only list it', () => {
+  const box = new MailboxBench();
+  const deputy = { accountId: 'bob', getsCopies: false, mayRead: true };
+  box.ask({ kind: 'setAway', away: { untilMs: Date.UTC(2100, 0), reply: null, deputy } });
+  grant(box, create(box, 'Pay'), 'l');
+  box.deliver({ folder: 'Pay' });
+  remove(box, 'Pay');
+
+  undelete(box);
+  assert.deepEqual([box.folder('Pay').messages, rightsOf(box, 'Pay'), rightsOf(box, 'INBOX')], [1, '', 'lr']);
+});
