@@ -293,8 +293,17 @@ export const heldRelease = adminRow({
     const found = await Promise.all(ids.map((id) => findHeld(context, id)));
     for (const each of found) if (each.outcome === null) requireRightToRelease(context, each);
     for (const { id, address, groupId, outcome } of found) {
-      if (outcome !== null || groupId === '' || (await query(context, groups.ref(groupId), { kind: 'facts' })) !== null)
-        continue;
+      if (outcome !== null || groupId === '') continue;
+
+      const group = await query(context, groups.ref(groupId), { kind: 'facts' });
+      if (group?.memberCount === 0 && group.list?.archiveMailboxId == null) {
+        throw refused('heldRecipientRemoved', {
+          problem: `The group ${address} has no members, so the message stays held.`,
+          fix: 'add a member to the group, and release the message again.',
+        });
+      }
+      if (group !== null) continue;
+
       throw refused('heldGroupRemoved', {
         problem: `The group ${address}, for which ${id} is held, has been removed.`,
         fix: `run "ringpost held reject ${id}".`,

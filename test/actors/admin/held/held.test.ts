@@ -69,6 +69,17 @@ before(async () => {
 });
 after(() => world.stop());
 
+void test('a post to an empty group is released only once the group has a member', async () => {
+  const group = await newGroup({ members: [] });
+  const ids = [await post(group)];
+  await assert.rejects(local('held-release', { ids }), { code: 'heldRecipientRemoved' });
+
+  const earlier = await messagesOf(bob);
+  await local('group-change-members', { address: group, add: [bob] });
+  await local('held-release', { ids });
+  assert.equal(await messagesOf(bob), earlier + 1);
+});
+
 void test('two moderators release a post at once, and the member gets it once', async () => {
   const group = await newGroup();
   const [id, earlier, owner] = [await post(group), await messagesOf(bob), await signedIn(ann)];
