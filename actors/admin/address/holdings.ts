@@ -162,19 +162,11 @@ async function membership(
   if ((await otherMembers(context, target, names)).length === 0)
     return { ...item, keptBecause: 'It has no other target.' };
   const { keptBy } = await listedAddress(context, id);
-  const options = { forward: target.targets, keep: keptBy ?? false };
-  const add = await targetsAmong(context, target.targets, names);
-  // "address set" cannot bring back the copy that a forward keeps.
-  const isKeeper = keptBy !== null && names.includes(keptBy);
-  const undoRequests: Ending['undoRequests'] = isKeeper
-    ? [
-        ['address-remove', { address: id }],
-        ['address-add', { address: id, targets: target.targets, type: 'forward', keep: keptBy }],
-      ]
-    : [['address-set', { address: id, add }]];
-  const undo = isKeeper
-    ? `${commandLine('address remove', [id])} && ${commandLine('address add', [id], options)}`
-    : commandLine('address set', [id], { add });
+  const own = await targetsAmong(context, target.targets, names);
+  // An account that kept a copy returns as a target. That takes one step, so a failure cannot lose the address.
+  const add = keptBy !== null && names.includes(keptBy) ? [...new Set([...own, keptBy])] : own;
+  const undoRequests: Ending['undoRequests'] = [['address-set', { address: id, add }]];
+  const undo = commandLine('address set', [id], { add });
   return { ...item, ending: { effect: 'Take the account off it.', undo, undoRequests } };
 }
 
