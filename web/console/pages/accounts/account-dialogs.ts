@@ -111,7 +111,9 @@ function showInvitation({ address, url, expiresAtMs, sentTo }: Answer<'account-i
   const sent = sentTo === null ? 'Give it only to this person.' : `It was sent to ${sentTo}.`;
   const link = new URL(url, location.origin);
   const isLocal = ['localhost', '127.0.0.1', '[::1]'].includes(link.hostname);
-  const reach = isLocal ? ' It opens only on this computer, unless you set auth.publicUrl and invite again.' : '';
+  const reach = isLocal
+    ? ' It opens only on this computer. For a link that opens elsewhere, enter the web address of this server under “Settings > auth.publicUrl > Edit”, and invite again.'
+    : '';
   const more = `It works once, until ${formatTime(expiresAtMs)}. ${sent}${reach}`;
   return showSecret(`Link for ${address}`, 'link', link.href, more);
 }

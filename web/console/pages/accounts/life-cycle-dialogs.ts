@@ -5,6 +5,7 @@ import type { Change, LifeCycleAnswer } from '../../../../actors/admin/life-cycl
 import type { ListedHolding } from '../../../../actors/admin/life-cycle/walk.ts';
 import { Button, Copyable } from '../../../common/button.ts';
 import { Dialog, showDialog } from '../../../common/dialog.ts';
+import { formatLastDay } from '../../../common/format.ts';
 import { Badge, Facts } from '../../../common/layout.ts';
 import { Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
@@ -27,6 +28,16 @@ const titles: Readonly<Record<string, string>> = {
 };
 
 export const titleOf = ({ kind, title }: Pick<Row, 'kind' | 'title'>): string => titles[kind] ?? title;
+
+/** The server writes the end of an absence in UTC, because it does not know the reader's time zone. */
+function labelOf({ kind, label }: Pick<Row, 'kind' | 'label'>): string {
+  if (kind !== 'away') return label;
+
+  return label.replace(
+    /^until (.+?) at (\d\d:\d\d) UTC/,
+    (_all: string, day: string, time: string) => `through ${formatLastDay(Date.parse(`${day} ${time}:00 GMT`))}`,
+  );
+}
 
 export async function endItem(
   address: string,
@@ -176,7 +187,7 @@ function report(
 }
 
 function section<Each extends Row>(label: string, rows: readonly Each[], more: readonly Column<Each>[]): VNode<any> {
-  const item: Column<Each> = { title: 'Item', cell: (row) => twoLines(titleOf(row), h('bdi', null, row.label)) };
+  const item: Column<Each> = { title: 'Item', cell: (row) => twoLines(titleOf(row), h('bdi', null, labelOf(row))) };
   const keyOf = (row: Each): string => `${row.kind} ${row.id} ${row.label}`;
   return h(
     'div',

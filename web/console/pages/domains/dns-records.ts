@@ -92,6 +92,12 @@ export function DnsRecords({ domain }: { readonly domain: string }): VNode<any> 
               { class: 'notes' },
               notes.map((note) => h('li', null, `${capitalized(note)}.`)),
             ),
+            notes.some((note) => note.includes('ringpost.toml')) &&
+              h(
+                'p',
+                null,
+                'The console cannot change ringpost.toml, the configuration file on the server. Ask the person who installed Ringpost.',
+              ),
           ),
       ];
     }),

@@ -109,7 +109,8 @@ const refusals: Readonly<Record<string, string>> = {
   heldMailRestored: 'It comes from a backup, and may have been delivered. Use Release in its row.',
   heldGroupRemoved: 'Its group has been removed.',
   heldOwnerRemoved: 'Its group or account has been removed.',
-  heldRecipientRemoved: 'Its group is empty, its recipients have been removed, or a rule or a block keeps it from them.',
+  heldRecipientRemoved:
+    'Its group is empty, its recipients have been removed, or a rule or a block keeps it from them.',
   noSuchHeldMessage: 'It is no longer held.',
   notAllowed: 'Your role does not allow this. Ask an operator of the whole server.',
 };

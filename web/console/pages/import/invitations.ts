@@ -59,6 +59,12 @@ export function Invitations({ rows }: { readonly rows: RowStore }): VNode<any> {
       null,
       'Each person without a password needs an invitation: a link that works once, within 7 days. Give each link only to its owner.',
     ),
+    rows.count('keep') > 0 &&
+      h(
+        Notice,
+        { tone: 'warning' },
+        'Accounts that existed before this import get a link too if they have no password. They may already hold mail, and anyone with the link can read it.',
+      ),
     (kept > 0 || replace) &&
       h(CheckField, {
         label: 'Replace earlier invitations',
@@ -81,7 +87,7 @@ export function Invitations({ rows }: { readonly rows: RowStore }): VNode<any> {
       h(
         Notice,
         { tone: 'warning' },
-        'These links open only on this computer. Enter the public URL under Settings. Then import the file again, and replace the invitations.',
+        'These links open only on this computer. Enter the web address of this server under “Settings > auth.publicUrl > Edit”. Then import the file again, and replace the invitations.',
       ),
   );
 }

@@ -18,6 +18,8 @@ export type Move = Answer<'move-show'>;
 type Kind = Move['kind'];
 
 const fileBytesMax = 1024 * 1024;
+/** A host name or an IP address. */
+const hostForm = /^(?:\w[\w.-]{0,252}|(?:[\da-f]*:){2,8}[\da-f.]*(?:%[\w.-]+)?)$/i;
 /** A browser may send the text of a field to a spelling service. */
 const exact = { autocomplete: 'off', autocapitalize: 'off', spellcheck: false };
 const needed = { ...exact, required: true };
@@ -172,6 +174,21 @@ function fromOf(values: Values): Args<'move-test'>['from'] {
     : { kind, ...place, user: values.user.trim(), separator: orNull(values.separator) };
 }
 
+/** Checks the host names first, because the server's error names the fields of the API and not those of the form. */
+async function testLogin(source: Args<'move-test'>): Promise<Answer<'move-test'>> {
+  const { from } = source;
+  if (from.kind === 'passwords' || from.kind === 'master') {
+    for (const name of ['host', 'tlsName'] as const) {
+      const text = from[name]?.trim();
+      if (text !== undefined && !hostForm.test(text))
+        throw new Error(
+          `“${text}” is not a server name. Under “${fields[name].label}”, enter a name such as imap.example.org.`,
+        );
+    }
+  }
+  return await call('move-test', source);
+}
+
 const loginsOf = (values: Values) =>
   values.kind === 'passwords'
     ? { passwordList: values.passwords }
@@ -190,7 +207,7 @@ export function NewMovePage(): VNode<any> {
   const test = async (): Promise<void> => {
     if (document.querySelector<HTMLFormElement>('main form')?.reportValidity() === false) return;
     setTested(null);
-    const view = await call('move-test', source).then(
+    const view = await testLogin(source).then(
       ({ address, accounts }) =>
         h(
           Notice,
@@ -204,7 +221,7 @@ export function NewMovePage(): VNode<any> {
   const start = async (): Promise<void> => {
     setTested(null);
     // A wrong master password would fail once for each account, and the old server might ban this one.
-    await call('move-test', source);
+    await testLogin(source);
     const excluded = values[main.includes('notMail') ? 'notMail' : 'excluded']
       .split('\n')
       .flatMap((line) => orNull(line) ?? []);

@@ -13,6 +13,32 @@ export type Setting = Answer<'settings-describe'>['settings'][number];
 const megabyte = 2 ** 20;
 const sizeLimitMegabytesMax = 128;
 
+/** By the rest of the key, for both backup targets. */
+const backupTitles: Readonly<Record<string, string>> = {
+  at: 'Time of day',
+  every: 'Time between backups',
+  keep: 'Backups to keep',
+  keyFile: 'Encryption key file',
+  node: 'Server that makes the backups',
+  rate: 'Speed limit',
+  's3.accessKey': 'S3 access key',
+  's3.addressing': 'S3 address style',
+  's3.endpoint': 'Address of the S3 service',
+  's3.region': 'S3 region',
+  's3.secretKey': 'S3 secret key',
+  target: 'Where backups are kept',
+  verifyEvery: 'Time between test restores',
+};
+
+const titleOf = (key: string): string | undefined => backupTitles[key.replace(/^backup\.(?:second\.)?/, '')];
+
+/** The key stays in view, because warnings and the manual name it. */
+function nameCell({ key, does }: Setting): ComponentChildren {
+  const title = titleOf(key);
+  const name = title === undefined ? h('strong', null, key) : [h('strong', null, title), ' ', muted(key)];
+  return twoLines(name, withHelpLinks(does));
+}
+
 const attachmentRoom = (bytes: number): string => `about ${formatBytes(bytes * 0.7)} of attachments`;
 
 async function editSizeLimit(key: string, { bytes, ceilingBytes }: NonNullable<Setting['size']>): Promise<void> {
@@ -45,7 +71,7 @@ export async function editSetting({ key, text, does, allowed, defaultText, isSec
     ? { type: 'password', autocomplete: 'new-password', required: true }
     : { autocapitalize: 'off', autocomplete: 'off' };
   const saved = await askForm({
-    title: key,
+    title: titleOf(key) ?? key,
     text: withHelpLinks(does),
     submitLabel: 'Save',
     fields: {
@@ -97,7 +123,7 @@ export function settingTable(
   onChange: (() => void) | null,
 ): ComponentChildren {
   const columns: Column<Setting>[] = [
-    { title: 'Setting', cell: ({ key, does }) => twoLines(h('strong', null, key), withHelpLinks(does)) },
+    { title: 'Setting', cell: nameCell },
     { title: 'Value', cell: valueCell },
   ];
   if (onChange !== null) {

@@ -109,6 +109,10 @@ function fromCell(hit: Hit): VNode<any> | string {
   return more === '' ? address : h('span', { class: 'wraps' }, twoLines(address, more));
 }
 
+/** A notice from the server has no envelope. A copy in Sent has no recipient either, but its owner is the sender. */
+const recipientOf = (hit: Hit): string =>
+  textOf(hit, 'from') === '' ? textOf(hit, 'to', 'storedFor') : textOf(hit, 'to');
+
 function outcomeCell(hit: Hit): VNode<any> {
   const { tone, outcome } = describeEvent(hit.event ?? '', hit);
   return h(Badge, { tone }, outcome);
@@ -125,7 +129,7 @@ const columns: readonly Column<Hit>[] = [
   { title: 'Time', cell: ({ time }) => h(Time, { at: time }) },
   { title: 'Outcome', cell: outcomeCell },
   { title: 'From', cell: fromCell },
-  { title: 'To', cell: (hit) => textOf(hit, 'to') || muted('–') },
+  { title: 'To', cell: (hit) => recipientOf(hit) || muted('–') },
   // The `text` of a log line only repeats the event.
   {
     title: 'Detail',
