@@ -89,8 +89,12 @@ async function writtenFolders(tree: MailTree): Promise<readonly string[]> {
 async function headOf(path: string): Promise<string> {
   try {
     const file = await files.open(path);
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(headBytes)).finally(() => file.close());
-    return buffer.toString('latin1', 0, bytesRead);
+    try {
+      const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(headBytes));
+      return buffer.toString('latin1', 0, bytesRead);
+    } finally {
+      await file.close();
+    }
   } catch {
     // The import reports the file when it reads it.
     return '';
