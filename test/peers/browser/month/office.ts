@@ -168,3 +168,6 @@ export async function check({ page, findings }: Office, name: string): Promise<v
   const shellLines = text.match(/^.*(?:\bringpost [a-z]|\bdocs\/\S+\.md| --[a-z]).*$/gm) ?? [];
   findings.push(...[...shellLines, ...(await accessibilityFindings(page))].map((finding) => `${name}: ${finding}`));
 }
+
+/** Backup jobs run at a low priority and one after another, so a busy machine delays them far more than a page. */
+export const backupWait = { timeout: 240_000 };

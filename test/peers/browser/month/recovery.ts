@@ -3,7 +3,18 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { join } from 'node:path';
 import { listMailbox } from '../../../../drill/harness/process-mailboxes.ts';
 import { button, open, submit } from '../pages/world.ts';
-import { addPerson, arrival, asUser, check, offer, type Office, openItem, receive, type Task } from './office.ts';
+import {
+  backupWait,
+  addPerson,
+  arrival,
+  asUser,
+  check,
+  offer,
+  type Office,
+  openItem,
+  receive,
+  type Task,
+} from './office.ts';
 
 const core = 'urn:ietf:params:jmap:core';
 const mail = 'urn:ietf:params:jmap:mail';
@@ -68,18 +79,18 @@ async function restoreMailbox(office: Office): Promise<void> {
   await button(page, 'Back up now').click();
   await page.getByRole('progressbar', { name: 'Backup' }).waitFor();
   await check(office, 'backup in progress');
-  await page.getByText('Backup finished').waitFor({ timeout: 120_000 });
+  await page.getByText('Backup finished').waitFor(backupWait);
   await deleteAllMail(office, address);
 
   await openItem(office, 'Accounts', address);
   await button(page, 'Restore from backup').click();
   await submit(page, 'Show what is missing');
-  await page.getByText('The backup has 1 message').waitFor();
+  await page.getByText('The backup has 1 message').waitFor(backupWait);
   await check(office, 'restore preview');
   deepEqual(await subjectsOf(office, address), []);
 
   await submit(page, 'Restore mail');
-  await page.getByText(`Restore of ${address} finished`).waitFor();
+  await page.getByText(`Restore of ${address} finished`).waitFor(backupWait);
   deepEqual(await subjectsOf(office, address), ['The contract']);
 }
 

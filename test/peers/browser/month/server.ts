@@ -3,7 +3,7 @@ import { doesNotMatch, equal } from 'node:assert/strict';
 import { button, expectRefusal, navigationLink, open, rowsOf, shows, submit, takeSecret } from '../pages/world.ts';
 import { openTab } from '../support/browser.ts';
 import { confirmTotp, enterPassword, originOf, saveRecoveryCodes } from '../support/sign-in.ts';
-import { boss, check, eventually, type Office, type Task, useBackups } from './office.ts';
+import { backupWait, boss, check, eventually, type Office, type Task, useBackups } from './office.ts';
 
 async function addDeputy(office: Office): Promise<void> {
   const { page, browser, node } = office;
@@ -37,7 +37,8 @@ async function checkBackups(office: Office): Promise<void> {
 
   await open(page, 'Backups');
   for (const job of [/^Backup/, /^Test restore/]) {
-    await shows(rowsOf(page, 'Latest runs').filter({ has: page.getByText(job) }), 'Succeeded');
+    const runs = rowsOf(page, 'Latest runs').filter({ has: page.getByText(job) });
+    await runs.getByText('Succeeded').first().waitFor(backupWait);
   }
 }
 
