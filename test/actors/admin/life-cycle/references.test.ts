@@ -73,6 +73,7 @@ const rowsWithOldAddress = {
   'scheduled-mail m': 'the sender of a message, beside the account id',
   'held-mail l': 'the recipient of a message, beside the mailbox id',
   'held-mail m': 'the recipient of a message, beside the mailbox id',
+  'move-ins e': 'the login on the old server, beside the account id',
 };
 
 void test('every kind of actor, and every option that takes an address, is registered', async () => {
