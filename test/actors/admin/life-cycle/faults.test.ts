@@ -63,6 +63,7 @@ async function start() {
     caller: localCaller,
     principal: { kind: 'operator', id: 'test' },
     hostname: 'mail.test',
+    clientServices: [],
     hashPassword: async (password: string) => `$argon2id$${password}`,
     makeKeyPair: async (kind: 'rsa' | 'ed25519') => keyPairs[kind],
   } as unknown as AdminContext;

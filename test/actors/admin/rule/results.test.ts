@@ -56,7 +56,8 @@ void test('a rule that matches nothing or everything is named, and an ordinary o
     ['--from a.test --unless-from x@a.test --reject No', /^$/],
     ['--from *@a.test --unless-from ?@a.test --junk', /^$/],
     ['--header Subject:^$ --match regex --junk', /^$/],
-    ['--footer Ltd', /^$/],
+    ['--footer Ltd', /also added to incoming mail/],
+    ['--direction outbound --footer Ltd', /^$/],
   ];
   for (const [flags, expected] of cases) {
     assert.match((await office.world.json(`rule add r ${flags}`.split(' '))).warnings.join(' '), expected, flags);
