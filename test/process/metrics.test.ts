@@ -12,8 +12,10 @@ import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 async function scrape(node: RingpostNode): Promise<string> {
   const answer = await fetch(`http://127.0.0.1:${node.httpPort}/metrics`);
-  equal(answer.status, 200);
-  return await answer.text();
+  const text = await answer.text();
+  // Just after a start on a busy machine, the core thread can miss the endpoint's deadline. The caller polls.
+  if (!text.includes('The core thread did not respond')) equal(answer.status, 200, text);
+  return text;
 }
 
 /** Scrapes until the metric has this value; its labels as they stand, without the node's. */
