@@ -48,7 +48,7 @@ export function query<P extends Protocol, const Q extends P['query']>(
 /** The text of a cluster setting as it holds now. */
 export async function settingOf(context: AdminContext, key: string): Promise<string> {
   const all = await query(context, clusterSettings, { kind: 'all' });
-  const setting = all[key];
+  const setting = all[key] ?? context.settingCatalogue.defaults[key];
   invariant(setting, `the setting ${key} is declared`);
   return setting.value;
 }

@@ -185,6 +185,8 @@ async function readEveryFeature(t: TestContext, release: Release, appFolder: str
     const domainAdmin = rolesIn(actual).find(({ name }) => name === 'domain-admin')!;
     if (!isAtLeast(release, '0.3.0'))
       domainAdmin.permissions = domainAdmin.permissions.filter((name) => name !== 'directory.read');
+    // Since 0.3.0, the classifier starts with fewer samples.
+    Object.assign(expected['spam status'], { samplesMin: 25 });
     assertIncludes(actual, expected, 'output');
     await samples.check(part, origin);
     assertIncludes((await callOffline(node, join(repositoryRoot, 'app'), 'read')).answers, answers, 'answer');

@@ -11,7 +11,6 @@ import type { AdminContext } from '../admin-context.ts';
 import { query, settingOf, targetOf } from '../directory.ts';
 import { hasPatterns, namesAccounts, namesGroups } from './rule-references.ts';
 import { anyOf, describeCondition } from './rule-words.ts';
-import { fallback } from '../../../runtime/base/errors.ts';
 import { sizeLimitKey } from '../../base/settings/protocol.ts';
 
 export interface ReachFacts {
@@ -36,7 +35,7 @@ export async function reachFacts(context: AdminContext, rules: readonly Rule[]):
     return (group?.memberCount ?? 0) === 0 ? [address] : [];
   });
   // An older leader does not know the setting.
-  const limit = await settingOf(context, sizeLimitKey).catch(fallback('config', 'unknownSetting'));
+  const limit = await settingOf(context, sizeLimitKey);
   const messageBytesMax = Number(limit) || (context.messageBytesMax ?? Infinity);
   return { vacant: new Set(empty.flat()), messageBytesMax, budget: new Budget() };
 }
