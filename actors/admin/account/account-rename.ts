@@ -45,7 +45,13 @@ export const accountRename = adminRow({
   },
 });
 
-export async function renameAccount(context: AdminContext, from: Address, to: Address) {
+/** @param beforeFinish a last step of the caller, which returns notes. The rename stays unfinished until it succeeds. */
+export async function renameAccount(
+  context: AdminContext,
+  from: Address,
+  to: Address,
+  beforeFinish?: () => Promise<string[]>,
+) {
   await requireFeature(context, 'accountChanges');
   await requireDomain(context, to.domain);
   const facts = await accountToRename(context, from, to);
@@ -64,6 +70,7 @@ export async function renameAccount(context: AdminContext, from: Address, to: Ad
   const notes = await runStep(context, ({ rename }) => rename, { ...renamed, oldAddress: from.normalised });
   notes.push(...(await followAddress(context, { from: from.normalised, to: to.normalised, cause: 'rename' })));
   await setPrimary(context, from, facts, false);
+  if (beforeFinish !== undefined) notes.push(...(await beforeFinish()));
   await ask(context, account, { kind: 'finishRename', from: from.normalised });
   return { ...names, renamed: true, ...updated, notes };
 }

@@ -23,14 +23,26 @@ async function requireFacts(context: AdminContext, accountId: string): Promise<A
 
 /** Also finishes an interrupted rename. The old address stays as an alias, unless it was a parked one. */
 export async function renameTo(context: AdminContext, accountId: string, to: string): Promise<string[]> {
-  const { address, renamedFrom } = await requireFacts(context, accountId);
-  const notes: string[] = [];
-  if (renamedFrom !== undefined)
-    notes.push(...(await renameAccount(context, parseAddress(renamedFrom), parseAddress(address))).notes);
-  if (address === to) return notes;
-  notes.push(...(await renameAccount(context, parseAddress(address), parseAddress(to))).notes);
-  if (address === parkedAddress(accountId, address)) notes.push(...(await removeAlias(context, accountId, address)));
-  return notes;
+  const { address, renamedFrom, mailboxId } = await requireFacts(context, accountId);
+  const rename = async (from: string, next: string): Promise<string[]> => {
+    // The removal is part of the rename, because no later plan has a step for a parked alias.
+    const removeIfParked = async (): Promise<string[]> => {
+      if (from !== parkedAddress(accountId, from)) return [];
+      if ((await targetOf(context, parseAddress(from))) !== null) return await removeAlias(context, accountId, from);
+
+      // An interrupted removal has released the address, but the mailbox and the domain may still list it.
+      return await removeAddress(context, parseAddress(from), {
+        type: 'mailbox',
+        accountId,
+        mailboxId,
+        primary: false,
+      });
+    };
+    return (await renameAccount(context, parseAddress(from), parseAddress(next), removeIfParked)).notes;
+  };
+
+  const notes = renamedFrom === undefined ? [] : await rename(renamedFrom, address);
+  return address === to ? notes : [...notes, ...(await rename(address, to))];
 }
 
 /** Keeps an account that is taken over from succeeding the postmaster. If it is the postmaster, it stays that. */

@@ -14,7 +14,9 @@ import {
 } from '../../../../actors/admin/provisioning/people.ts';
 import { bindFailure } from '../../../../actors/directory/ldap/codes.ts';
 import type { Person } from '../../../../actors/directory/provisioned/protocol.ts';
+import { isLongRun } from '../../../support/long-run.ts';
 import { adminWorld } from '../admin-world.ts';
+import { calendarsOf, meeting } from '../collection-life-cycle/support.ts';
 
 const at = (local: string): string => `${local}@x.example`;
 const person = (id: string, more: Partial<Person> = {}): Person => ({
@@ -146,6 +148,30 @@ void test("a new person with a leaver's address gets nothing of theirs", async (
   assert.equal(await apply(next), 'takeAddress addAlias');
   await run(`account remove ${parked.address} --yes`);
   assert.deepEqual(await countLinks(context, 'person', 'ldap'), { enabled: 2, disabled: 0, gone: 0, released: 0 });
+});
+
+void test('a leaver who returns loses the parked address, wherever the return is interrupted', async (t) => {
+  const { context, run, apply, failAfterAsks } = await setUp(t);
+  await run('account add boss@');
+  const calendars = await calendarsOf(context, at('boss'));
+  for (let asks = 0, isInterrupted = true; isInterrupted; asks += isLongRun ? 1 : 7) {
+    const leaver = person(`leaver${asks}`);
+    await apply(leaver);
+    await calendars.put(meeting('review', at('boss'), leaver.address, 'guest@outside.test'));
+    await applyDeparture(context, leaver);
+    assert.equal(await apply({ ...leaver, id: `next${asks}` }), 'takeAddress create');
+
+    const returned = { ...leaver, address: at(`back${asks}`) };
+    failAfterAsks(asks);
+    isInterrupted = (await apply(returned)).includes('!');
+    failAfterAsks(Number.POSITIVE_INFINITY);
+    assert.doesNotMatch(await apply(returned), /!/);
+
+    const when = `after ${asks} commands`;
+    assert.ok((await calendars.texts())['default/review']!.includes(returned.address), when);
+    assert.deepEqual((await run(`account show ${returned.address}`)).aliases, [], when);
+    assert.doesNotMatch(JSON.stringify(await run('address list')), /former-/, when);
+  }
 });
 
 void test('an operator gives a suspended account to a new id, or retires it', async (t) => {
