@@ -9,7 +9,7 @@ import { listMailbox, testPassword, untilListed } from '../../drill/harness/proc
 import { onlyInLongRun } from '../support/long-run.ts';
 import { ann } from '../support/process-place.ts';
 import { assertIncludes, readMailbox } from './contents.ts';
-import { currentProgram, releases, isLatest } from './releases.ts';
+import { currentProgram, isAtLeast, isLatest, type Release, releases } from './releases.ts';
 import { messageOf, relayedSubjects, sendByHttp, sendBySmtp, type Site, startSite, withImap } from './site.ts';
 
 type Stop = 'a clean stop' | 'kill -9';
@@ -104,7 +104,7 @@ async function readListings(node: ClusterNode, queuedId: string): Promise<Record
   return outputs;
 }
 
-async function assertQueueDrains(site: Site, node: ClusterNode, written: Written): Promise<void> {
+async function assertQueueDrains(site: Site, node: ClusterNode, written: Written, release: Release): Promise<void> {
   // The setting needs the release level, which turns on only after the start of every node is recorded.
   const isSet = async (): Promise<boolean> => (await node.cli(['set', 'relay.dkim', 'all'])).status === 0;
   await until('relay.dkim is accepted', isSet, waitMsMax, 250);
@@ -116,10 +116,12 @@ async function assertQueueDrains(site: Site, node: ClusterNode, written: Written
   assert.deepEqual(relayedSubjects(site), ['queued', 'sent-later']);
   const resolver = (name: string): Promise<string[][]> =>
     Promise.resolve(written.dkimRecords.filter((record) => record.name === name).map(({ value }) => [value]));
+  // Before 0.2.0, a new domain also had an Ed25519 key.
+  const expected = isAtLeast(release, '0.2.0') ? ['pass'] : ['pass', 'pass'];
   for (const { wire } of site.relay.mails) {
     const { results } = await dkimVerify(wire, { resolver });
     const verdicts = results.map(({ status }) => status.result);
-    assert.deepEqual(verdicts, ['pass', 'pass'], 'the keys that the release published verify both signatures');
+    assert.deepEqual(verdicts, expected, 'the keys that the release published verify each signature');
   }
 }
 
@@ -155,8 +157,8 @@ async function restart({ cluster }: Site, stop: Stop): Promise<void> {
   await cluster.waitServed();
 }
 
-async function openStoredData(t: TestContext, commit: string, count: number, stop: Stop): Promise<void> {
-  const site = await startSite(t, commit, count);
+async function openStoredData(t: TestContext, release: Release, count: number, stop: Stop): Promise<void> {
+  const site = await startSite(t, release.commit, count);
   const { nodes } = site.cluster;
   const [first, last] = [nodes[0]!, nodes.at(-1)!];
   const directory = await writeDirectory(first);
@@ -177,7 +179,7 @@ async function openStoredData(t: TestContext, commit: string, count: number, sto
     recovered.map(({ subject }) => subject),
     ['just-in-time'],
   );
-  await assertQueueDrains(site, last, written);
+  await assertQueueDrains(site, last, written, release);
   await assertMailboxWorks(last);
 
   const mixed = await readMailbox(last, ann);
@@ -185,13 +187,14 @@ async function openStoredData(t: TestContext, commit: string, count: number, sto
   assert.deepEqual(await readMailbox(first, ann), mixed, 'data written by both versions opens too');
 }
 
-for (const { commit } of releases) {
+for (const release of releases) {
+  const { commit } = release;
   for (const nodes of [1, 3]) {
     for (const stop of ['a clean stop', 'kill -9'] as const) {
       const name = `data of ${commit.slice(0, 7)} opens: ${nodes === 1 ? 'one node' : 'three nodes'} after ${stop}`;
       // The quick tests of every feature and of the rolling upgrade open the data of the latest release.
       const options = nodes === 1 && stop === 'kill -9' && !isLatest(commit) ? {} : onlyInLongRun;
-      void test(name, options, (t) => openStoredData(t, commit, nodes, stop));
+      void test(name, options, (t) => openStoredData(t, release, nodes, stop));
     }
   }
 }
