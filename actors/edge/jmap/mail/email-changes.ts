@@ -67,9 +67,11 @@ function listed(presence: Presence | undefined, idsMax: number): readonly List[]
   return [({ new: 'created', known: 'updated', gone: 'destroyed' } as const)[presence]];
 }
 
-/** A thread changes only when an email appears or disappears. */
-const threadOf: Subject = ({ threadId, email, thread }) =>
-  email === 'known' || (email === 'passed' && thread === 'known') ? null : [threadId, thread];
+/**
+ * A thread changes only when an email appears or disappears. An email that has done both counts too: Thread/get runs after
+ * Thread/changes, so the client can have `emailIds` that are newer than its state.
+ */
+const threadOf: Subject = ({ threadId, email, thread }) => (email === 'known' ? null : [threadId, thread]);
 
 async function getThreads(call: Call, given: Arguments): Promise<object> {
   const args = parseArguments(getArguments, given);

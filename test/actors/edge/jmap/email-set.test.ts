@@ -116,6 +116,24 @@ void test('a move is an update, \\Deleted hides an email, and a thread changes o
   );
 });
 
+void test('a thread is updated by a reply that has appeared and disappeared since the state', async () => {
+  const user = await newUser();
+  const { threadId } = await user.append(sampleMessage({ 'Message-ID': '<a@x>' }));
+  const { state } = await user.call('Thread/get', { ids: [] });
+  const expected = { created: [], updated: [threadId], destroyed: [] };
+  const uids = [(await user.append(sampleMessage({ References: '<a@x>' }))).uid];
+
+  await world.core.ask(
+    user.ref,
+    { kind: 'setFlags', folderId: 1, uids, mode: 'add', flags: ['\\Deleted'], unchangedSince: null },
+    user.options,
+  );
+  assert.deepEqual(await changesOf(user, 'Thread', state), expected);
+
+  await world.core.ask(user.ref, { kind: 'expunge', folderId: 1, uids, keepMs: 0 }, user.options);
+  assert.deepEqual(await changesOf(user, 'Thread', state), expected);
+});
+
 void test('another account needs the right for each change', async () => {
   const [owner, user] = [await newUser(), await newUser()];
   const { emailId: id } = await owner.append();
