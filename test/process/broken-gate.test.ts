@@ -5,11 +5,12 @@
  */
 // Tier: long
 import { equal, fail, ok } from 'node:assert/strict';
-import { cpSync, existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
 import { runCommand } from '../../drill/harness/process-command.ts';
+import manifest from '../../package.json' with { type: 'json' };
 import { onlyInLongRun } from '../support/long-run.ts';
 import { tempDir } from '../support/process-place.ts';
 
@@ -25,10 +26,7 @@ const drillMsMax = 300_000;
 
 /** A copy of the sources with the gate open. */
 function brokenProgram(directory: string): string {
-  const sources = ['app', 'runtime', 'actors', 'cluster', 'package.json'].filter((name) =>
-    existsSync(join(repositoryRoot, name)),
-  );
-  for (const name of sources) {
+  for (const name of [...manifest.files, 'package.json']) {
     cpSync(join(repositoryRoot, name), join(directory, name), { recursive: true });
   }
   symlinkSync(join(repositoryRoot, 'node_modules'), join(directory, 'node_modules'));
