@@ -52,7 +52,7 @@ async function manageRoom(office: Office): Promise<void> {
 
 async function cancelMeetings(office: Office): Promise<void> {
   const { page } = office;
-  const address = await addPerson(office, 'rita');
+  const address = await addPerson(office, 'rosalind');
   const room = 'studio@example.org';
   await command(office, `room add ${room}`);
   ok(await onPhone(office, address, 'PUT', meeting('rehearsal', address, room)));
