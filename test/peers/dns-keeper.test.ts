@@ -29,20 +29,17 @@ async function zoneFor(t: TestContext) {
     knot,
     setsOf: (id: string) => [`hostname=${id}.example.org`, `dns.servers=${knot.address}`],
     untilMx: (expected: string) => soon(`the MX records are ${expected}`, async () => (await mx()) === expected),
-    async addDomain(node: RingpostNode): Promise<void> {
-      assert.ok(await node.admin('dns-provider-set', { access: knot.access }));
-      await run(node, 'domain add example.org');
-    },
   };
 }
 
 void test('a node keeps its records right, and no copy from a backup changes one', requiresKnot, async (t) => {
-  const { knot, setsOf, untilMx, addDomain } = await zoneFor(t);
+  const { knot, setsOf, untilMx } = await zoneFor(t);
   const directory = tempDir(t);
   const start = async (name: string, id: string) =>
     ownedBy(t, await RingpostNode.start({ dataDir: join(directory, name), sets: setsOf(id) }));
   const original = await start('original', 'n1');
-  await addDomain(original);
+  assert.ok(await original.admin('dns-provider-set', { access: knot.access }));
+  await run(original, 'domain add example.org');
   await untilMx('10 n1');
 
   const settings = { dnsCheckEvery: '1s', checkEvery: '200ms', fireAfter: '0', resolveAfter: '0' };
@@ -95,7 +92,7 @@ void test('a node keeps its records right, and no copy from a backup changes one
 void test('the records outlast a failover, and a standby changes none', {
   skip: onlyInLongRun.skip || requiresKnot.skip,
 }, async (t) => {
-  const { knot, setsOf, untilMx, addDomain } = await zoneFor(t);
+  const { knot, setsOf, untilMx } = await zoneFor(t);
   const cluster = await startCluster({
     nodes: 4,
     shards: fewShards,
@@ -108,7 +105,8 @@ void test('the records outlast a failover, and a standby changes none', {
   const all = '10 n1,10 n2,10 n3,20 n4';
 
   await run(nodeOf('n1'), 'standby enable n4');
-  await addDomain(nodeOf('n4'));
+  assert.ok(await nodeOf('n2').admin('dns-provider-set', { access: knot.access }));
+  await run(nodeOf('n4'), 'domain add example.org');
   await untilMx(all);
   await run(nodeOf('n2'), 'set alerts.dnsCheckEvery 1s');
   const before = await knot.dump('example.org');
