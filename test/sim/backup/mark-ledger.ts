@@ -7,7 +7,7 @@ import { decodeIfIntact } from '../../../runtime/actor/damaged-rows.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
 import { decodeRow } from '../../../runtime/codec/row.ts';
 import { referenceOps } from '../../../runtime/store/bodies.ts';
-import { below, keyParts, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
+import { below, type KeyPart, keyParts, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import type { SimNode } from '../../../library/simulator/sim-node.ts';
 import type { AppendedEntry } from '../../../library/simulator/watched-log.ts';
 import type { SimBackup } from './backup-client.ts';
@@ -15,6 +15,8 @@ import type { SimBackup } from './backup-client.ts';
 type Rows = ReadonlyMap<RowKey, Uint8Array>;
 
 const spaces = ['s', 't', 'n', 'o', 'p', 'i', 'e', 'x'];
+/** A backup omits the stored replies to commands, and the term index, which the restored node builds again. */
+const omittedSpaces: readonly KeyPart[] = ['d', 'k'];
 const allRows = 1_000_000;
 
 export const cutStateKey = (shard: number): RowKey => rowKey(['s', shard, 'cut', 'shard', 'cut']);
@@ -65,7 +67,7 @@ function rowsOf({ store }: SimNode, shard: ShardId, uncommitted: readonly Append
   for (const { key, value } of [...stored, ...pending]) {
     const parts = keyParts(key);
     const [owner, kind] = parts.slice(parts[0] === 'r' ? 2 : 1);
-    if (owner !== shard || kind === 'cut' || kind === 'tiering' || parts[0] === 'd') continue;
+    if (owner !== shard || kind === 'cut' || kind === 'tiering' || omittedSpaces.includes(parts[0]!)) continue;
     if (value === null) rows.delete(key);
     else rows.set(key, Uint8Array.from(value));
   }

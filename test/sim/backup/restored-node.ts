@@ -1,11 +1,16 @@
 /** Restores a backup onto the disk of a new simulated node, starts the node, and checks what its clients see. */
+import { termOf } from '../../../actors/mail/address-terms.ts';
+import { kinds } from '../../../app/kinds.ts';
+import { completeKey } from '../../../runtime/actor/term-index.ts';
+import { searchTerms } from '../../../runtime/actor/term-search.ts';
 import type { BackupReader } from '../../../runtime/backup/repository/protocol.ts';
 import { restoreMailStore } from '../../../app/restore-store.ts';
+import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { MemoryStore } from '../../../runtime/store/memory-store.ts';
 import { Edge } from '../clients/edge.ts';
 import { readMailbox } from '../clients/imap-client.ts';
 import { probes } from '../clients/probe-actor.ts';
-import { asOperator, mailboxIdOf } from '../clients/setup.ts';
+import { asOperator, forwardAddress, forwardTarget, mailboxIdOf } from '../clients/setup.ts';
 import { checkBodies } from '../final-check.ts';
 import { whatIsUnsettled } from '../oracle/replica-check.ts';
 import { runPhase } from '../phase.ts';
@@ -29,6 +34,7 @@ export async function whatIsWrongAfterRestore(origin: SimWorld, backup: SimBacku
   await store.close();
   world.start(machine);
   await runPhase(world, 'the restored node', check(world, origin, edge, backup), checkMsMax, () => null);
+  await runPhase(world, 'indexing the restored node', checkTermIndex(world), checkMsMax, () => null);
   return world.oracle.broken ?? (lost.length === 0 ? null : `the restore reports a loss: ${lost[0]!.text}`);
 }
 
@@ -49,6 +55,25 @@ async function check(world: SimWorld, origin: SimWorld, edge: Edge, { expected }
       if (times > 1 || what.startsWith('notice ')) oracle.fail(`probe ${probe}: ${what} happened ${times} times`);
     }
   }
+}
+
+/** A backup omits the term index. A search must find the forward both before and after the node has built it again. */
+async function checkTermIndex({ oracle, plan, machines, timeline }: SimWorld): Promise<void> {
+  const { store } = machines[0]!.node!;
+  const kind = kinds.get('address')!;
+  const search = async (when: string): Promise<void> => {
+    const wanted = { kind, terms: [termOf(forwardTarget)], limit: 2 };
+    const found = await searchTerms(store, plan.shardCount, wanted, () => Promise.resolve());
+    if (found.join() !== forwardAddress) oracle.fail(`${when}, a search for ${forwardTarget} finds [${found.join()}]`);
+  };
+
+  await search('after the restore');
+  for (let shard = 0; shard < plan.shardCount; shard++) {
+    const hasActors = store.range({ ...below(rowKey([keyspace.state, shard, kind.kind])), limit: 1 }).length > 0;
+    if (!hasActors) continue;
+    while (!store.has(completeKey(shard, kind))) await timeline.sleep(500);
+  }
+  await search('with the rebuilt term index');
 }
 
 export function readerOf({ cutId, facts, startedMs, shards, bodies }: SimBackup): BackupReader {
