@@ -165,8 +165,8 @@ const walks: Readonly<Record<string, Walk>> = {
     'signInSecurity.factors.addPasskey',
     'close',
   ],
+  encryption: ['/account/encryption'],
   appPasswords: [
-    '/account/encryption',
     '/account/app-passwords',
     'settingsAccess.appPasswords.add',
     'type Τηλέφωνο',
