@@ -40,6 +40,7 @@ export const packageOf = {
   'ldns-signzone': 'ldnsutils',
   lintian: 'lintian',
   lmtp: 'dovecot-lmtpd',
+  m4: 'm4',
   man: 'man-db',
   'managesieve-login': 'dovecot-managesieved',
   mbsync: 'isync',

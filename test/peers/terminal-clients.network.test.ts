@@ -30,7 +30,7 @@ const longThread = { first: 2_000, last: 3_100 } as const;
 const waitMsMax = 120_000;
 
 function requiresClients(): SkipOption {
-  if (existsSync(join(programs, 'meli'))) return requiresTool('tmux');
+  if (existsSync(join(programs, 'meli'))) return requiresTool('tmux', 'm4');
   const skip = 'needs aerc and meli: run ".ci/unpack-clients DIR", and set MAIL_CLIENTS_BIN to DIR/bin';
   assert.notEqual(process.env['CI'], 'true', skip);
   return { skip };
