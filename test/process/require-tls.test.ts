@@ -8,7 +8,7 @@ import { expectReply, formatAnswer } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { issue } from '../support/certificate-authority.ts';
-import { startRemote } from '../support/courier-remote.ts';
+import { type ReceivedMail, startRemote } from '../support/courier-remote.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
 import { ann, atEnd, fewShards, tempDir } from '../support/process-place.ts';
 
@@ -16,6 +16,10 @@ const waitMs = 120_000;
 const run = (node: ClusterNode, line: string): Promise<any> => node.ask(line.split(' '));
 const printed = async (node: ClusterNode, line: string): Promise<string> =>
   (await node.cli(line.split(' '))).stdout.toString();
+
+/** Ann is the postmaster, so the notice of the failed forward follows her forwards whenever held mail is next checked. */
+const isNotice = ({ wire }: ReceivedMail): boolean =>
+  wire.includes('\r\nSubject: Mail to example.org could not be passed on\r\n');
 
 /** Returns the mail id. Ann logs in, and other senders use port 25. */
 async function send(node: ClusterNode, from: string, to: string, field = 'Subject: secret'): Promise<string> {
@@ -26,7 +30,7 @@ async function send(node: ClusterNode, from: string, to: string, field = 'Subjec
   if (from === ann) expectReply(await client.ask(`AUTH PLAIN ${btoa(`\0${ann}\0${testPassword}`)}`), 235);
   for (const line of [`MAIL FROM:<${from}> REQUIRETLS`, `RCPT TO:<${to}>`, 'DATA'])
     expectReply(await client.ask(line), 250, 354);
-  const reply = expectReply(await client.ask(`From: ${from}\r\nTo: ${to}\r\n${field}\r\n\r\ntext\r\n.`), 250);
+  const reply = expectReply(await client.ask(`From: ${from}\r\nTo: ${to}\r\n${field}\r\n\r\nsecret\r\n.`), 250);
   await client.quit();
   return /id=(\S+)/.exec(formatAnswer(reply))![1]!;
 }
@@ -67,11 +71,14 @@ void test('REQUIRETLS survives forwards, Sieve, scheduling, a failover and a res
   const backups = tempDir(t);
   await run(n1, `backup create --to ${backups}`);
 
+  let checkedCount = 0;
+  const copies = (): ReceivedMail[] => good.mails.filter((mail) => !isNotice(mail)).slice(checkedCount);
   const deliverFrom = async (node: ClusterNode): Promise<void> => {
     await run(node, 'queue resume far.example');
-    await until('all copies are delivered', () => good.mails.length === recipients.length, waitMs);
-    const flagged = good.mails.splice(0).filter(({ from, isSecure }) => isSecure && from.endsWith(' REQUIRETLS'));
+    await until('all copies are delivered', () => copies().length === recipients.length, waitMs);
+    const flagged = copies().filter(({ from, isSecure }) => isSecure && from.endsWith(' REQUIRETLS'));
     assert.deepEqual(flagged.map(({ to }) => /<(\w+)@/.exec(to[0]!)![1]!).sort(), recipients);
+    checkedCount += recipients.length;
   };
   await n1.kill();
   await cluster.waitFailedOver();
@@ -82,5 +89,12 @@ void test('REQUIRETLS survives forwards, Sieve, scheduling, a failover and a res
   await cluster.waitServed({ through: [spare] });
   await run(spare, 'queue release --domain far.example --yes');
   await deliverFrom(spare);
-  assert.deepEqual(cleartext.mails, []);
+
+  // Only the notice may travel without TLS, because it quotes nothing of the message.
+  assert.deepEqual(
+    cleartext.mails.filter((mail) => !isNotice(mail)),
+    [],
+  );
+  for (const { wire } of [...good.mails, ...cleartext.mails].filter(isNotice))
+    assert.doesNotMatch(wire.toString().replaceAll('=\r\n', ''), /secret|sender@/);
 });
