@@ -111,11 +111,11 @@ export function formatReport(
   return { bytes: new Uint8Array(bytes), smtpUtf8 };
 }
 
-/** Removes the texts that can quote the message: the reply of another server, and the reason of a Sieve rejection (5.7.1). */
+/** Removes the texts that can quote the message: the reply of another server, a Sieve rejection (5.7.1) and a moderator's note (5.7.2). */
 function withoutReasons(report: ReportFacts): ReportFacts {
   const text = 'the text is withheld, because the message required TLS';
   const recipients = report.recipients.map(({ note: _dropped, ...recipient }) =>
-    recipient.code === 0 && recipient.enhanced !== '5.7.1' ? recipient : { ...recipient, text },
+    recipient.code === 0 && !['5.7.1', '5.7.2'].includes(recipient.enhanced) ? recipient : { ...recipient, text },
   );
   return { ...report, recipients };
 }

@@ -12,6 +12,7 @@ import { isFuture, skewMsMax } from '../../../runtime/base/time-range.ts';
 import { parseSender } from '../../mail/address.ts';
 import { type PostEvent, recordPostEvent } from '../../mail/post-events.ts';
 import type { Post } from '../../mail/post.ts';
+import { tlsRequestOfReply } from '../../mail/tls-request.ts';
 import { deliveryDomains } from '../delivery-domain/protocol.ts';
 import { bodiesOfPost, fanOutOf } from '../fan-out/protocol.ts';
 import { rejectedByRule, tellPostOutcome } from '../not-released.ts';
@@ -375,7 +376,8 @@ function notifySender(
     if (error instanceof OperationError) return false;
     throw error;
   }
-  const envelope = { reversePath: verifiedSender, submitter: null, tenant: null, stream: null, tags: [] };
+  const tls = tlsRequestOfReply(post.message.envelope);
+  const envelope = { reversePath: verifiedSender, submitter: null, tenant: null, stream: null, tags: [], ...tls };
   const wishes = { notify: null, orcpt: null, dsn: { ret: 'headers', envelopeId: null } } as const;
   // RFC 3463 §3.8: X.7.2 is "mailing list expansion prohibited".
   const result = { address: post.targets[0]!.given, outcome: 'failed', code: 0, enhanced: '5.7.2', text } as const;

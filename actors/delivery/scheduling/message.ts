@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
+import type { WithTlsRequest } from '../../mail/tls-request.ts';
 import type { DeliveredMail, Task } from '../../user-data/collections/protocol.ts';
 import type { SubmitContext } from '../routing/submit.ts';
 
@@ -26,7 +27,7 @@ export interface ItipMessage {
 }
 
 /** The argument of `sendByMail` in `imip/send.ts`. */
-export interface OutgoingMail extends Pick<MeetingChange, 'isByOperator'> {
+export interface OutgoingMail extends Pick<MeetingChange, 'isByOperator' | 'tlsRequest'> {
   /** The same in each attempt. */
   readonly id: string;
   /** The owner of the calendar. */
@@ -39,7 +40,7 @@ export interface OutgoingMail extends Pick<MeetingChange, 'isByOperator'> {
 }
 
 /** A change of a meeting in the owner's calendar. The messages are derived from it, because they can be far larger. */
-export interface MeetingChange {
+export interface MeetingChange extends WithTlsRequest {
   readonly uid: string;
   readonly role: 'organiser' | 'attendee';
   /** The owner's address in the meeting. */

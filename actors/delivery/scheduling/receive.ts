@@ -4,6 +4,7 @@
  */
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import type { Room } from '../../directory/collection-directory/protocol.ts';
+import { tlsRequestOf, type WithTlsRequest } from '../../mail/tls-request.ts';
 import { accountAt, isSameDomain, roomOf } from '../../user-data/collection-access/people.ts';
 import { collectionsOf, type Memo } from '../../user-data/collections/protocol.ts';
 import { applyMessage, type Version } from './apply.ts';
@@ -25,7 +26,7 @@ import {
   write,
 } from './stored.ts';
 
-interface Delivery {
+interface Delivery extends WithTlsRequest {
   /** The same in each attempt. */
   readonly id: string;
   readonly message: ItipMessage;
@@ -119,11 +120,8 @@ function forPerson(
   };
 }
 
-async function forRoom(
-  context: SchedulingContext,
-  room: Room,
-  { account, message, isQuiet, isDirect, own, copy, sent, next }: Step,
-): Promise<Write> {
+async function forRoom(context: SchedulingContext, room: Room, step: Step): Promise<Write> {
+  const { account, message, isQuiet, isDirect, own, copy, sent, next } = step;
   const removal = copy ? [removalOf(copy)] : [];
   if ([...next.parts.values()].every(isCancelled)) return { changes: removal };
   if (message.method === 'CANCEL') return { changes: [putOf(copy, next, false)] };
@@ -151,6 +149,8 @@ async function forRoom(
     before: sent.text,
     after: answers.text,
     ...note,
+    // The answer quotes the booking.
+    ...tlsRequestOf(step),
   });
   return booked.isEmpty ? { changes: removal, tasks } : { changes: [putOf(copy, booked, false)], tasks, ifState };
 }

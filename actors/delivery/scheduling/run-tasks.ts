@@ -12,6 +12,7 @@ import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { addresses } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { domainOfAddress } from '../../mail/address.ts';
+import { tlsRequestOf } from '../../mail/tls-request.ts';
 import {
   accountAt,
   accountOfMailbox,
@@ -186,6 +187,7 @@ async function mail(
           isUpdate,
           recipients,
           isByOperator: change.isByOperator,
+          ...tlsRequestOf(change),
         });
       count++;
     }
@@ -256,7 +258,7 @@ async function runTask(run: Run, payload: TaskPayload): Promise<void> {
       const message = await messageOfMail(context, account, payload).catch(refusalIn(run));
       if (message === null) return;
 
-      const delivery = { id, message, mayCreate: true, isDirect: false, isQuiet: false };
+      const delivery = { id, message, mayCreate: true, isDirect: false, isQuiet: false, ...tlsRequestOf(payload) };
       const received = await receive(context, account, delivery).catch(refusalIn(run));
       caused.push(...(received?.queues ?? []).map((queue) => ({ owner: account.mailboxId, queue })));
     }

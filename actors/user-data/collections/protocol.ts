@@ -7,6 +7,7 @@
  */
 import { type ActorRef, type BodyRef, defineActor } from '../../../runtime/actor/actor.ts';
 import type { ItemFacts, ItemType, TimeRange } from '../../mail/calendar/item-facts.ts';
+import type { WithTlsRequest } from '../../mail/tls-request.ts';
 import type { KeptQuery, MailboxTerms, Usage } from './kept-protocol.ts';
 import type { FeedStatus, TimedAnswers, TimedCommand, TimedQuery } from './timed-protocol.ts';
 
@@ -142,7 +143,7 @@ export interface Memo {
 }
 
 /** The payload of the task that a mailbox sends for a message with `Envelope.calendarAuthor`. */
-export interface DeliveredMail {
+export interface DeliveredMail extends WithTlsRequest {
   readonly kind: 'incoming';
   readonly author: string;
   readonly bodyHash: string;

@@ -40,7 +40,7 @@ import { inboxId, messageKey, type MessageRow, type FingerprintRow, type Place }
 import { isOwnCopy, tellSender } from './tell-sender.ts';
 import { senderLine } from '../../mail/sender-line.ts';
 import { type Edited, editedForm, type FilterPlan } from '../../mail/filter-plan.ts';
-import { tlsRequestOf } from '../../mail/tls-request.ts';
+import { tlsRequestOf, tlsRequestOfReply } from '../../mail/tls-request.ts';
 import { withJunkField } from '../../mail/verdict-fields.ts';
 import { pathOf, specialFolder, subscribedFolder } from './target-folders.ts';
 import { asMuted, isMuted, noteAnswer } from './later.ts';
@@ -277,7 +277,8 @@ function tellCalendar({ box, message, copies }: Delivery, recipient: Recipient, 
   if (body === undefined) return;
 
   const author = message.envelope.calendarAuthor!;
-  const payload: DeliveredMail = { kind: 'incoming', author, bodyHash: body.hash, address, via };
+  const tls = tlsRequestOfReply(message.envelope);
+  const payload: DeliveredMail = { kind: 'incoming', author, bodyHash: body.hash, address, via, ...tls };
   // A notice needs the bytes here, and those of an earlier attempt can be in object storage.
   const isNew = isEncrypted || copies.get(places[0][0])!.isNew;
   const task = { id: `${message.mailId} ${via ?? address}`, queue: `from ${author}`, payload, ...(isNew && { body }) };

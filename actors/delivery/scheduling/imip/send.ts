@@ -10,6 +10,7 @@ import { personOf } from '../../../mail/calendar/invitation.ts';
 import { compose } from '../../../mail/compose.ts';
 import { nothingWished } from '../../../mail/dsn-wishes.ts';
 import { formatDate } from '../../../mail/received.ts';
+import { tlsRequestOf } from '../../../mail/tls-request.ts';
 import type { RoutedRecipient } from '../../routing/copies.ts';
 import { foreignAddress } from '../../routing/own-address.ts';
 import { RecipientRouter, routeLimits } from '../../routing/recipient-router.ts';
@@ -103,10 +104,11 @@ function withoutName(mail: OutgoingMail): OutgoingMail {
 
 async function submitMailing(
   context: SchedulingContext,
-  { id, account, message, from, wordsIn, isNotification }: Mailing,
+  mailing: Mailing,
   routed: readonly RoutedRecipient[],
   phrases: Phrases,
 ): Promise<void> {
+  const { id, account, message, from, wordsIn, isNotification } = mailing;
   const { core, clock, hostname, log } = context;
   const atMs = clock.nowMs();
   const addresses = routed.map(({ given }) => given);
@@ -137,6 +139,7 @@ async function submitMailing(
     signs: true,
     contentHash: id,
     isCalendarNotification: isNotification,
+    ...tlsRequestOf(mailing),
     principal: { kind: 'account', id: account.accountId },
   };
 

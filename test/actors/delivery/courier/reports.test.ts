@@ -246,6 +246,7 @@ void test('a report about a REQUIRETLS message quotes only its ID, even with RET
   const recipients = [
     remote,
     rejected,
+    { ...rejected, enhanced: '5.7.2' },
     { ...rejected, note: { author: null, text: 'secret' } },
     { ...rejected, enhanced: '5.7.10', text: 'no STARTTLS' },
   ];

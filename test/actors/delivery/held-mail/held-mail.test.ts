@@ -14,6 +14,7 @@ import {
 import { heldMailRestore } from '../../../../actors/delivery/held-mail/restore.ts';
 import { nothingWished } from '../../../../actors/mail/dsn-wishes.ts';
 import type { Post, Poster } from '../../../../actors/mail/post.ts';
+import type { WithTlsRequest } from '../../../../actors/mail/tls-request.ts';
 import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
 import { sampleMail } from '../../../support/mail-samples.ts';
@@ -23,6 +24,7 @@ const keepMs = 14 * dayMs;
 
 interface Facts extends Partial<Poster>, Partial<Pick<HoldNotice, 'reason'>> {
   readonly to?: string;
+  readonly tls?: WithTlsRequest;
 }
 
 class Store extends ActorBench<HeldMailProtocol> {
@@ -30,9 +32,10 @@ class Store extends ActorBench<HeldMailProtocol> {
     super(heldMailKind);
   }
 
-  hold(mailId: string, { to = all, reason = 'notAllowed', ...poster }: Facts = {}): string {
+  hold(mailId: string, { to = all, reason = 'notAllowed', tls, ...poster }: Facts = {}): string {
+    const sample = sampleMail({ mailId });
     const post: Post = {
-      message: sampleMail({ mailId }),
+      message: { ...sample, envelope: { ...sample.envelope, ...tls } },
       contentHash: mailId,
       targets: [{ groupId: 'g', address: to, given: to }],
       poster: { accountId: null, address: null, isInternal: false, ...poster },
@@ -106,6 +109,21 @@ void test('a note goes only to the verified address of a sender, and never answe
   assert.equal(store.reject(store.hold('verified', { address }), 'No.')?.isSenderNotified, true);
   const { key, notice } = store.takeTold()[1]!;
   assert.deepEqual([key, (notice['message'] as Post['message']).envelope.reversePath], ['far.example', address]);
+});
+
+void test('the report of a rejected or expired post keeps REQUIRETLS, so that it returns no header', () => {
+  const store = new Store();
+  const tls = { tlsRequest: 'required' } as const;
+  store.reject(store.hold('rejected', { address: 'carl@far.example', tls }), 'No.');
+  store.hold('expired', { accountId: 'bob', tls });
+  store.nowMs += keepMs;
+  store.tend();
+
+  const reports = store.takeTold().filter(({ notice }) => notice.kind === 'report');
+  assert.deepEqual(
+    reports.map(({ notice }) => (notice['message'] as Post['message']).envelope.tlsRequest),
+    ['required', 'required'],
+  );
 });
 
 void test('expiry tells the fan-out and a logged-in sender, and leaves nothing behind', () => {

@@ -333,6 +333,17 @@ void test("a room answers a colleague's message, and ignores an outsider's", asy
   assert.match(calendarIn((await world.sources(ann))[0]!), /METHOD:REPLY/);
 });
 
+void test("a room's answer keeps the REQUIRETLS of the booking that it quotes", async () => {
+  const room = 'vault@example.org';
+  await run(`room add ${room}`);
+  const ann = await world.account();
+  await run(`account set ${ann} --forward ann@home.example`);
+
+  await sendByMail(context, { ...(await invitationOf(ann, [room])), tlsRequest: 'required' });
+  await eventsOf(room);
+  assert.match(JSON.stringify(await run('queue list --domain home.example')), /"tlsRequest":"required"/);
+});
+
 void test("a message whose task keeps failing does not delay another author's invitation", async () => {
   const ann = await acquaintance();
   const id = await world.mailboxId(ann);
