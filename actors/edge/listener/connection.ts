@@ -113,13 +113,16 @@ export class Connection {
 
   /** More waits for the client than it should: `drained` tells when it has read on. */
   get isFull(): boolean {
-    return this.#output.writableNeedDrain;
+    const output = this.#output;
+    // The stream's own mark is 64 KiB. Clients fetch pieces of that size, and the tagged response would take a second write.
+    return output.writableNeedDrain && output.writableLength >= 2 * output.writableHighWaterMark;
   }
 
   /** False: it is gone, perhaps because it read nothing for too long. */
   async drained(): Promise<boolean> {
-    if (this.isFull) this.flush();
-    while (!this.#isClosed && this.isFull) {
+    if (!this.isFull) return !this.#isClosed;
+    this.flush();
+    while (!this.#isClosed && this.#output.writableNeedDrain) {
       const output = this.#output;
       await new Promise<void>((resolve) => {
         const cancel = this.#facts.clock.after(this.#facts.unreadMsMax, () => this.destroy());

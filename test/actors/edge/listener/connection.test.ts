@@ -135,3 +135,11 @@ void test('a socket that was lost before anybody listened is a connection that h
   served(ends);
   await until('it is closed', () => ends.heard.includes('(closed)'), 60_000);
 });
+
+void test('a piece of 64 KiB leaves room for the rest of its response, and a second one does not', async (t) => {
+  const connection = served(await bothEnds(t));
+  connection.write(Buffer.alloc(65_536));
+  assert.ok(!connection.isFull);
+  connection.write(Buffer.alloc(65_536));
+  assert.ok(connection.isFull);
+});
