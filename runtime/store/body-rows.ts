@@ -12,7 +12,7 @@ import { crc32 } from '../codec/checksum.ts';
 import { decodeRow, encodeRow, CorruptRowError } from '../codec/row.ts';
 import { below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from './keys.ts';
 import type { ReadableStore } from './layered-store.ts';
-import type { StoreOp } from './store.ts';
+import { peekAt, type StoreOp } from './store.ts';
 import { bodyUnreadable } from './store-errors.ts';
 
 /** Bytes of a body in one row: with LMDB's own header they fill 16 pages of 4 KiB; 64 KiB would take 17. */
@@ -154,13 +154,19 @@ export function readBody(
   const end = Math.min(info.sizeBytes, offset + length);
   if (offset >= end) return new Uint8Array(0);
 
-  const pieces: Uint8Array[] = [];
-  for (let chunk = Math.floor(offset / chunkBytesMax); chunk * chunkBytesMax < end; chunk++) {
+  const first = Math.floor(offset / chunkBytesMax);
+  const pieceOf = (chunk: number, row: Uint8Array | undefined): Uint8Array => {
     const start = chunk * chunkBytesMax;
-    const bytes = readChunk(store, hash, info, chunk);
-    pieces.push(bytes.subarray(Math.max(0, offset - start), end - start));
+    return verifiedChunk(row, hash, info, chunk).subarray(Math.max(0, offset - start), end - start);
+  };
+  if (end <= (first + 1) * chunkBytesMax) return pieceOf(first, store.get(bodyKey(info.number, first)));
+
+  const joined = Buffer.allocUnsafe(end - offset);
+  for (let chunk = first; chunk * chunkBytesMax < end; chunk++) {
+    const piece = pieceOf(chunk, peekAt(store, bodyKey(info.number, chunk)));
+    joined.set(piece, Math.max(0, chunk * chunkBytesMax - offset));
   }
-  return pieces.length === 1 ? pieces[0] : Buffer.concat(pieces);
+  return joined;
 }
 
 /** Of the rows that hold this range: for `warm`, in front of `readBody`. */
@@ -173,13 +179,12 @@ export function bodyKeysOf({ number, sizeBytes }: BodyInfo, offset: number, leng
   return keys;
 }
 
-function readChunk(
-  store: ReadableStore,
+function verifiedChunk(
+  bytes: Uint8Array | undefined,
   hash: string,
-  { number, sizeBytes, sums }: BodyInfo,
+  { sizeBytes, sums }: BodyInfo,
   chunk: number,
 ): Uint8Array {
-  const bytes = store.get(bodyKey(number, chunk));
   if (bytes === undefined) throw new CorruptRowError(`row ${chunk} of body ${hash} is missing`);
   if (bytes.byteLength !== Math.min(chunkBytesMax, sizeBytes - chunk * chunkBytesMax)) {
     throw new CorruptRowError(`row ${chunk} of body ${hash} has the wrong length`);

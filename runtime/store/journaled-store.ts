@@ -15,6 +15,7 @@
 import type { Clock } from '../base/clock.ts';
 import { scaledToMemory } from '../base/memory.ts';
 import type { Random } from '../base/random.ts';
+import { Sleeper } from '../base/waiting.ts';
 import { decodeRow, encodeRow } from '../codec/row.ts';
 import {
   type JournalFiles,
@@ -77,6 +78,11 @@ const overrunMax = 4;
 const idleMs = 1_000;
 /** A store that is never idle checkpoints after this time, because deletes free their pages only in the tree. */
 const waitingMsMax = 10_000;
+/**
+ * A checkpoint waits for a download until it has not read for `gapMs`. It does so only in its first `msMax`, and while new records are
+ * below `backlogShare` of `checkpointBytes`.
+ */
+const yielding = { gapMs: 25, msMax: 500, backlogShare: 1 / 8 } as const;
 const idBytes = 8;
 const markKey = rowKey([keyspace.meta, 'journal']);
 const markVersion = 1;
@@ -181,12 +187,15 @@ export class JournaledStore implements Store {
   /** The files that `eraseOldRecords` waits for. Each is erased at the end of its next checkpoint. */
   readonly #partsToErase = new Set<JournalPart>();
   readonly #eraseErrors: unknown[] = [];
+  readonly #pause: Sleeper;
+  #peekedMs = Number.NEGATIVE_INFINITY;
   #cancelIdle: (() => void) | undefined;
   #state: 'open' | 'failed' | 'closed' = 'open';
 
   constructor(options: JournaledStoreOptions, files: JournalFiles, mark: Mark, left: FoundRecords) {
     this.#o = options;
     this.#layers = new LayeredStore(options.tree);
+    this.#pause = new Sleeper(options.clock);
     this.#files = files;
     this.#mark = mark;
     this.#sequence = left.records.at(-1)?.sequence ?? mark.applied;
@@ -206,6 +215,14 @@ export class JournaledStore implements Store {
     if (layered === undefined) return this.#o.tree.get(key);
     // Copy the value, because the layer's buffer is reused after the checkpoint.
     return layered === null ? undefined : new Uint8Array(layered);
+  }
+
+  /** Downloads of large bodies read this way, so a checkpoint yields to these reads. */
+  peek(key: RowKey): Uint8Array | undefined {
+    const layered = this.#layers.inLayers(key);
+    if (layered === undefined) return this.#o.tree.get(key);
+    this.#peekedMs = this.#o.clock.monotonicMs();
+    return layered ?? undefined;
   }
 
   has(key: RowKey): boolean {
@@ -298,6 +315,7 @@ export class JournaledStore implements Store {
   async close(): Promise<void> {
     if (this.#state === 'open') {
       this.#state = 'closed';
+      this.#pause.wake();
       this.#cancelIdle?.();
       // The writer receives any failure. Closing only waits for the write to end.
       await this.#lastWrite.catch(() => undefined);
@@ -355,6 +373,7 @@ export class JournaledStore implements Store {
   }
 
   #checkpointIfDue(): void {
+    this.#pause.wake();
     this.#cancelIdle?.();
     this.#cancelIdle = undefined;
     // The rows of an in-flight record are not in a layer yet. This method runs again when the record is durable.
@@ -404,11 +423,20 @@ export class JournaledStore implements Store {
    */
   async #writeSealed(mark: Mark): Promise<void> {
     const rowsMax = this.#o.transactionRows ?? (this.#o.isTight?.() ? tightTransactionRows : transactionRowsDefault);
+    const yieldsUntilMs = this.#o.clock.monotonicMs() + yielding.msMax;
     for (;;) {
       const { ops, isLast } = this.#layers.nextSlice(rowsMax, transactionBytes);
       await this.#o.tree.write(isLast ? [...ops, markRow(mark)] : ops);
       if (isLast) return this.#eraseIfDue(otherPart(this.#part));
+      while (this.#shouldYield(yieldsUntilMs)) await this.#pause.sleep(yielding.gapMs);
     }
+  }
+
+  /** Clients download a message as soon as it arrives. Its checkpoint would take their CPU, and make them decompress the rest. */
+  #shouldYield(untilMs: number): boolean {
+    if (this.#o.clock.monotonicMs() >= Math.min(untilMs, this.#peekedMs + yielding.gapMs)) return false;
+    const hasBacklog = this.#waitingBytes >= yielding.backlogShare * this.#checkpointBytes;
+    return this.#state === 'open' && !hasBacklog && !this.#isCheckpointDue && this.#o.isTight?.() !== true;
   }
 
   /** Runs as the last step of a checkpoint: the tree has all records of the file, and appends cannot switch to it yet. */
@@ -425,6 +453,7 @@ export class JournaledStore implements Store {
   #fail(cause: unknown, tell = this.#o.fatal): void {
     if (this.#state === 'failed') return;
     this.#state = 'failed';
+    this.#pause.wake();
     const error = storeFailed(cause);
     tell(error);
     for (const { reject } of [...this.#committing, ...this.#waiting.splice(0)]) reject(error);

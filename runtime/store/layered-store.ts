@@ -15,10 +15,18 @@
 import type { Random } from '../base/random.ts';
 import { after, type RowKey } from './keys.ts';
 import { Layer, type LayerRow } from './layer.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from './store.ts';
+import {
+  peekAt,
+  type RangeOptions,
+  type Store,
+  type StoredRow,
+  type StoreOp,
+  type StoreRead,
+  type StoreStats,
+} from './store.ts';
 
 /** The read-only part of a store. */
-export type ReadableStore = Pick<Store, 'get' | 'has' | 'range' | 'warm' | 'stats'>;
+export type ReadableStore = Pick<Store, 'get' | 'peek' | 'has' | 'range' | 'warm' | 'stats'>;
 
 const lowest = '' as RowKey;
 /**
@@ -59,6 +67,11 @@ export class LayeredStore implements ReadableStore {
   /** Only the tree needs prefetching, because the layers are in memory. */
   warm(reads: readonly StoreRead[], done: () => void, client?: string): void {
     this.#tree.warm(reads, done, client);
+  }
+
+  peek(key: RowKey): Uint8Array | undefined {
+    const layered = this.inLayers(key);
+    return layered === undefined ? peekAt(this.#tree, key) : (layered ?? undefined);
   }
 
   has(key: RowKey): boolean {

@@ -11,7 +11,15 @@
 import type { Clock } from '../base/clock.ts';
 import type { FileSpace } from './file-system.ts';
 import type { RowKey } from './keys.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from './store.ts';
+import {
+  peekAt,
+  type RangeOptions,
+  type Store,
+  type StoredRow,
+  type StoreOp,
+  type StoreRead,
+  type StoreStats,
+} from './store.ts';
 import { storeClosed } from './store-errors.ts';
 
 const mebibyte = 1024 * 1024;
@@ -64,6 +72,10 @@ export class ReservingStore implements Store {
 
   get(key: RowKey): Uint8Array | undefined {
     return this.#o.tree.get(key);
+  }
+
+  peek(key: RowKey): Uint8Array | undefined {
+    return peekAt(this.#o.tree, key);
   }
 
   has(key: RowKey): boolean {

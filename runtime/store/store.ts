@@ -83,7 +83,7 @@ export interface StoreStats {
 export interface Store {
   /** Returns a copy of the committed value, or undefined if there is none. */
   get(key: RowKey): Uint8Array | undefined;
-  /** Like `get`, but the bytes are valid only until the next read. */
+  /** Like `get`, but the bytes are valid only until the next read or the end of the turn, and must not be changed. */
   peek?(key: RowKey): Uint8Array | undefined;
   has(key: RowKey): boolean;
   /** Returns committed rows in bytewise key order. No cursor stays open. */
@@ -103,6 +103,9 @@ export interface Store {
   stats(): StoreStats;
   close(): Promise<void>;
 }
+
+export const peekAt = (store: Pick<Store, 'get' | 'peek'>, key: RowKey): Uint8Array | undefined =>
+  store.peek === undefined ? store.get(key) : store.peek(key);
 
 export const warmed = (store: Pick<Store, 'warm'>, reads: readonly StoreRead[], client?: string): Promise<void> =>
   new Promise((done) => store.warm(reads, done, client));

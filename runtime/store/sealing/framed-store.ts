@@ -13,7 +13,15 @@ import { invariant } from '../../base/invariant.ts';
 import { requireValidOps, requireValidRange } from '../check-ops.ts';
 import { after, type RowKey } from '../keys.ts';
 import { storeFailed } from '../store-errors.ts';
-import type { RangeOptions, Store, StoredRow, StoreOp, StoreRead, StoreStats } from '../store.ts';
+import {
+  peekAt,
+  type RangeOptions,
+  type Store,
+  type StoredRow,
+  type StoreOp,
+  type StoreRead,
+  type StoreStats,
+} from '../store.ts';
 import { type FrameState, frameStateKey, frameStateRow, holdsFrame } from './frame-state.ts';
 import { clearKeyId, type DataKeys, decodeFrame, encodeFrame, type FrameContent, keyIdOf } from './frame.ts';
 
@@ -54,6 +62,10 @@ const turnRowsMax = 256;
 const turnBytesMax = 512 * 1024;
 const passReadRowsMax = 32;
 
+/** Copies bytes that are still in the tree's buffer. Decryption and decompression make a copy anyway. */
+const ownBytes = (bytes: Uint8Array, stored: Uint8Array): Uint8Array =>
+  bytes.buffer === stored.buffer ? Buffer.from(bytes) : bytes;
+
 export class FramedStore implements Store {
   readonly #o: FramedStoreOptions;
   #state: FrameState;
@@ -76,15 +88,18 @@ export class FramedStore implements Store {
   }
 
   get(key: RowKey): Uint8Array | undefined {
-    const stored = this.#stored(key);
+    const stored = peekAt(this.#o.tree, key);
     if (stored === undefined || key === frameStateKey) return undefined;
-    return this.#decode(key, stored) ?? Buffer.from(damagedValue);
+    const value = this.#decode(key, stored);
+    return value === undefined ? Buffer.from(damagedValue) : ownBytes(value, stored);
   }
 
   /** Returns a value decrypted, but still compressed. Undefined if it has no intact frame. */
   getContent(key: RowKey): FrameContent | undefined {
-    const stored = holdsFrame(this.#state, key) ? this.#stored(key) : undefined;
-    return stored === undefined || stored.byteLength === 0 ? undefined : this.#contentOf(key, stored);
+    const stored = holdsFrame(this.#state, key) ? peekAt(this.#o.tree, key) : undefined;
+    if (stored === undefined || stored.byteLength === 0) return undefined;
+    const content = this.#contentOf(key, stored);
+    return content && { codec: content.codec, bytes: ownBytes(content.bytes, stored) };
   }
 
   has(key: RowKey): boolean {
@@ -241,16 +256,6 @@ export class FramedStore implements Store {
       this.#o.fatal(this.#failure);
       throw this.#failure;
     }
-  }
-
-  /** Decryption makes a copy anyway, and an encrypted store accepts no clear frame. */
-  #stored(key: RowKey): Uint8Array | undefined {
-    const { tree } = this.#o;
-    const isSealed = this.#state.isEncrypted && holdsFrame(this.#state, key);
-    if (!isSealed || tree.peek === undefined) return tree.get(key);
-
-    const shared = tree.peek(key);
-    return shared?.byteLength === 0 ? Buffer.alloc(0) : shared;
   }
 
   #decode(key: RowKey, stored: Uint8Array): Uint8Array | undefined {

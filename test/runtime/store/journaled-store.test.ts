@@ -14,6 +14,7 @@ import { openLmdbStore } from '../../../runtime/store/lmdb-store.ts';
 import { MemoryDisk, MemoryStore } from '../../../runtime/store/memory-store.ts';
 import type { Store } from '../../../runtime/store/store.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
+import { until } from '../../support/smtp-until.ts';
 import { batchOps, wholeBatches } from './numbered-batches.ts';
 import { type OpenedStore, storeContract } from './store-contract.ts';
 import { directoryOf, temporaryDirectory } from './temporary-directory.ts';
@@ -226,3 +227,35 @@ void test('journaled store: records reach the tree on request, and within second
   assert.ok(wholeBatches(tree) > 1);
   await store.close();
 });
+
+const pauseEnds: Record<string, (store: JournaledStore, clock: FakeClock) => unknown> = {
+  'the download ends': (_store, clock) => clock.advance(25),
+  'half a second has passed': (store, clock) => {
+    clock.advance(500);
+    store.peek(rowKey(['big', 1]));
+  },
+  'new records accumulate': (store) => store.write([{ key: rowKey(['other']), value: new Uint8Array(5_000) }]),
+  'a caller waits for it': (store) => store.checkpoint(),
+  'the store closes': (store) => store.close(),
+};
+
+for (const [reason, endPause] of Object.entries(pauseEnds)) {
+  void test(`journaled store: a checkpoint yields to a download until ${reason}`, async (context) => {
+    const clock = new FakeClock();
+    const tree = new MemoryStore({ disk: new MemoryDisk() });
+    const path = join(directoryOf(context), 'journal');
+    const sizes = { preparedBytes: 1_000_000, checkpointBytes: 20_000, transactionRows: 1 };
+    const store = await openJournaledStore({ tree, path, ...sizes, clock, random: systemRandom, fatal });
+    const ops = [1, 2, 3].map((number) => ({ key: rowKey(['big', number]), value: new Uint8Array(10_000) }));
+    const isInTree = (): boolean => ops.every(({ key }) => tree.has(key));
+
+    await store.write(ops);
+    assert.equal(store.peek(rowKey(['big', 1]))?.length, 10_000);
+    await until(() => clock.alarms > 0, 'the checkpoint pauses or ends');
+    assert.ok(!isInTree());
+
+    await endPause(store, clock);
+    await until(isInTree, 'the checkpoint ends');
+    await store.close();
+  });
+}

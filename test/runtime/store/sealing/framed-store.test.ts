@@ -51,6 +51,22 @@ const put = (number: number, text = `canary ${number}`): StoreOp => ({ key: keyO
 const allOf = (store: FramedStore) => store.range({ ...below(rowKey(['s'])), limit: 100 });
 const textsOf = (store: FramedStore) => allOf(store).map(({ value }) => decodeRow(value).value);
 
+void test('a value outlives the buffer that the tree lends', async () => {
+  const shared = Buffer.alloc(1_000);
+  for (const disk of [new MemoryDisk(), diskIn({ ...encrypted, keyId: 0, isEncrypted: false }), diskIn(encrypted)]) {
+    const tree = new MemoryStore({ disk });
+    const peek = (key: RowKey): Uint8Array => shared.subarray(0, Buffer.from(tree.get(key)!).copy(shared));
+    const store = over(Object.assign(tree, { peek }));
+    await store.write([put(1)]);
+
+    const value = store.get(keyOf(1))!;
+    const content = store.getContent(keyOf(1));
+    shared.fill(0);
+    assert.equal(decodeRow(value).value, 'canary 1');
+    assert.ok(content === undefined || Buffer.from(content.bytes).includes('canary 1'));
+  }
+});
+
 void test('a store without a state row stores values unchanged', async () => {
   const tree = new MemoryStore();
   await over(tree).write([put(1)]);
