@@ -181,7 +181,11 @@ class MessageWriter {
 
     const listed =
       item.kind === 'section' && this.#listed.has(item) ? this.#reader.listed(message, item, packed!) : null;
-    return listed ?? this.#reader.read(message, item, needsStructure(item) ? packed : null);
+    return (
+      listed ??
+      this.#reader.entire(message, item) ??
+      this.#reader.read(message, item, needsStructure(item) ? packed : null)
+    );
   }
 
   async #preview(message: MessageFacts, packed: PackedStructure | null): Promise<string> {

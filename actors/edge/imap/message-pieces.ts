@@ -146,6 +146,17 @@ export class PieceReader {
     return [`{${length}}\r\n`, ...pieces.map(withoutNul)];
   }
 
+  /** Answers BODY[] of a short message, the most common item, with fewer steps. Returns null if it must be `read`. */
+  entire({ prefix, body, sizeBytes }: MessageFacts, item: ContentItem): Promise<readonly Piece[]> | null {
+    const length = sizeBytes - prefix.length;
+    if (item.kind !== 'section' || item.partial !== null || needsStructure(item)) return null;
+    if (length === 0 || sizeBytes > sliceBytes) return null;
+    const start = `{${sizeBytes}}\r\n${prefix.length === 0 ? '' : latin1Of(withoutNul(prefix))}`;
+    return this.#edge.core
+      .readBody(body.hash, { offset: 0, length }, this.#user)
+      .then((bytes) => [start, withoutNul(bytes)]);
+  }
+
   /** A piece of a long message, slice by slice. */
   async *slices({ prefix, body }: MessageFacts, { from, to }: ByteRange): AsyncIterable<Uint8Array> {
     if (from < prefix.length) yield prefix.subarray(from, to);
