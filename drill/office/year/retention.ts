@@ -60,10 +60,14 @@ export class Retention implements Activity {
     });
   }
 
-  /** A hold lasts two months, so that it meets deletions by age, and the amount of preserved mail is steady. */
+  /**
+   * A hold lasts two months, so that it meets deletions by age. A joiner has no old mail to preserve, so each quarter holds the same
+   * kinds of people: two who stay all year, then one from a directory.
+   */
   async work(): Promise<void> {
-    const { place, admin } = this.#year;
-    const next = place.random.pick(place.people().filter((person) => !this.#held.includes(person)));
+    const { place, admin, month } = this.#year;
+    const kind = month % 3 === 0 ? 'directory' : 'local';
+    const next = place.random.pick(place.people().filter((each) => each.kind === kind && !this.#held.includes(each)));
     this.#held.push(next);
     const ended = this.#held
       .splice(0, this.#held.length - holdsMax)
