@@ -26,12 +26,11 @@ const memberCount = 3;
 /** The last one is the spare for a replacement. */
 const nodeIds = ['n1', 'n2', 'n3', 'n4'];
 const listeners = ['submissions', 'imap', 'imaps', 'pop3', 'pop3s', 'managesieve', 'https', 'acme'];
-const nodeSets = [
-  'submission.allowClearAuth=true',
-  'imap.allowClearAuth=true',
-  // The caches are sized from it. Large ones would still be filling after an hour, which looks like a leak.
-  'limits.memoryBytes=512MiB',
-];
+const nodeSets = ['submission.allowClearAuth=true', 'imap.allowClearAuth=true'];
+/** The caches are sized from it. Large ones would still be filling after an hour, which looks like a leak. */
+const memoryLimit = '512MiB';
+/** The nodes of a year use over 75% of 512 MiB. That pauses indexing, and large bodies then wait on disk for the rest of the run. */
+const yearMemoryLimit = '1GiB';
 
 export class ClusterStage implements Stage {
   readonly seed: number;
@@ -48,6 +47,7 @@ export class ClusterStage implements Stage {
   faulty: ClusterNode | null = null;
   readonly #program: string;
   readonly #layout: { readonly shards?: number };
+  readonly #memoryLimit: string;
   readonly #backupKeyFile: string;
   /** Where manual backups go. */
   readonly #backupWords: readonly string[];
@@ -72,6 +72,7 @@ export class ClusterStage implements Stage {
     this.clocks = clocks;
     this.#program = program;
     this.#layout = year === null ? {} : { shards: yearShards };
+    this.#memoryLimit = year === null ? memoryLimit : yearMemoryLimit;
     this.#backupKeyFile = join(directory, 'backup.key');
     // The lock of a killed job would delay a restore from the scheduled target. In a year, no job runs during a fault.
     const target = year === null ? [join(directory, 'backups')] : services.scheduledTarget;
@@ -167,7 +168,12 @@ export class ClusterStage implements Stage {
       directory,
       proxies: true,
       listeners,
-      sets: [...nodeSets, ...this.services.sets, ...(await encryptionSets(this.#program, directory))],
+      sets: [
+        ...nodeSets,
+        `limits.memoryBytes=${this.#memoryLimit}`,
+        ...this.services.sets,
+        ...(await encryptionSets(this.#program, directory)),
+      ],
       setsOf: Object.fromEntries(nodeIds.map((id) => [id, ownSets(id)])),
       // Scheduled test restores use TMPDIR, and a killed one leaves its files there.
       spec: { program: this.#program, environment: { ...this.clocks.environment, TMPDIR: directory } },
