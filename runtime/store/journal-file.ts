@@ -26,7 +26,7 @@ import { firstRecordAt } from './journal-record.ts';
  * A new file is filled with zeros, because syncing a growing file also flushes the file system's own journal. A file grows if
  * it needs to, and is never truncated.
  */
-const preparedBytesDefault = 8 * 1024 * 1024;
+export const preparedBytesDefault = 8 * 1024 * 1024;
 const zeros = Buffer.alloc(1024 * 1024);
 /** A record up to this size is written to the page cache synchronously, which is cheaper than waking a thread of the pool. */
 const writtenHereBytesMax = 256 * 1024;

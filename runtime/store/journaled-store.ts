@@ -24,6 +24,7 @@ import {
   makeJournal,
   openJournal,
   otherPart,
+  preparedBytesDefault,
   readJournal,
 } from './journal-file.ts';
 import { type FoundRecords, JournalHoleError, recordsAfter } from './journal-recovery.ts';
@@ -56,7 +57,10 @@ export interface JournaledStoreOptions {
   readonly sealing?: { readonly keys: DataKeys; readonly keyId: () => number };
   readonly checkpointBytes?: number;
   readonly transactionRows?: number;
-  /** True while the disk is nearly full. Transactions are then smaller, because each may copy a page for every row. */
+  /**
+   * True while the disk is nearly full. Transactions are then smaller, because each may copy a page for every row, and records stay
+   * within the preallocated part of the files.
+   */
   readonly isTight?: () => boolean;
   /** The size to preallocate for a new file. */
   readonly preparedBytes?: number;
@@ -296,8 +300,12 @@ export class JournaledStore implements Store {
 
   stats(): StoreStats {
     const stats = this.#o.tree.stats();
-    // Include the bytes that checkpoints will add.
-    return { ...stats, sizeBytes: stats.sizeBytes + this.#sealedBytes + this.#waitingBytes };
+    return {
+      ...stats,
+      // Include the bytes that checkpoints will add.
+      sizeBytes: stats.sizeBytes + this.#sealedBytes + this.#waitingBytes,
+      ...(this.isBlocked && stats.reserve && { reserve: { ...stats.reserve, isBlocked: true } }),
+    };
   }
 
   /** True while a record waits for free space. */
@@ -340,12 +348,21 @@ export class JournaledStore implements Store {
     if (this.#committing.length > 0 || this.#waiting.length === 0 || this.#state === 'failed') return;
     if (this.#checkpoint !== undefined && this.#waitingBytes >= scaledToMemory(overrunMax) * this.#checkpointBytes)
       return;
-    const writes = this.#waiting;
-    this.#waiting = [];
+    let count = this.#waiting.length;
+    let all = count === 1 ? this.#waiting[0]!.ops : this.#waiting.flatMap(({ ops }) => ops);
+    let bytes = recordBytes(all);
+    if (!this.#fits(bytes)) {
+      count = 1;
+      all = this.#waiting[0]!.ops;
+      bytes = recordBytes(all);
+      if (this.#waitingBytes > 0 && !this.#fits(bytes)) {
+        if (this.#checkpoint !== undefined) return;
+        void this.#bringIn();
+      }
+    }
+    const writes = this.#waiting.splice(0, count);
     this.#committing = writes;
-    const [only] = writes;
-    const all = writes.length === 1 && only !== undefined ? only.ops : writes.flatMap(({ ops }) => ops);
-    const plain = this.#slabs.take(recordBytes(all));
+    const plain = this.#slabs.take(bytes);
     const ops = encodeRecord(plain, this.#mark.id, ++this.#sequence, all);
     const { sealing } = this.#o;
     const isClear = sealing === undefined || sealing.keyId() === clearKeyId;
@@ -364,6 +381,14 @@ export class JournaledStore implements Store {
       this.#checkpointIfDue();
       this.#commit();
     });
+  }
+
+  /**
+   * False if the record would grow its file on a nearly full disk. An append that waits for space also stops checkpoints, so the
+   * other file would never be used. The few bytes that encryption adds fit the reserve of `spare-file.ts`.
+   */
+  #fits(bytes: number): boolean {
+    return this.#at + bytes <= (this.#o.preparedBytes ?? preparedBytesDefault) || this.#o.isTight?.() !== true;
   }
 
   get #isCheckpointDue(): boolean {

@@ -7,6 +7,13 @@ import { test } from 'node:test';
 import { fillDisk } from '../../../drill/cluster/disk-full.ts';
 import { fileSpace, fragmentBytes, inMemoryWarning } from '../../../runtime/store/file-system.ts';
 import { makeJournal, openJournal } from '../../../runtime/store/journal-file.ts';
+import { systemClock } from '../../../runtime/base/clock.ts';
+import { openJournaledStore } from '../../../runtime/store/journaled-store.ts';
+import { keyspace, rowKey } from '../../../runtime/store/keys.ts';
+import { MemoryDisk, MemoryStore } from '../../../runtime/store/memory-store.ts';
+import { ReservingStore } from '../../../runtime/store/reserving-store.ts';
+import { SpaceGuard } from '../../../runtime/store/space-guard.ts';
+import { until } from '../../support/smtp-until.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { requiresMount, smallDisk } from '../../support/process-place.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
@@ -41,6 +48,40 @@ void test('a journal append waits for space instead of failing', requiresMount()
   restore();
   clock.advance(1_000);
   assert.equal(await appended, null);
+});
+
+void test('the journal works on a full disk, and reports a write that cannot fit', requiresMount(), async (t) => {
+  const disk = smallDisk(t, 16 * MiB);
+  const clock = systemClock;
+  const space = { reservedBytes: () => 32 * MiB, freeBytes: () => 1024 * MiB, reserve: () => undefined };
+  const store = await openJournaledStore({
+    tree: new ReservingStore({ tree: new MemoryStore({ disk: new MemoryDisk() }), space, clock }),
+    path: join(disk, 'journal'),
+    preparedBytes: MiB,
+    checkpointBytes: MiB,
+    isTight: () => true,
+    clock,
+    random: systemRandom,
+    fatal: assert.ifError,
+  });
+  const restore = fillDisk(disk, 0);
+  const key = (number) => rowKey([keyspace.meta, `row ${number}`]);
+  const write = (number, rows) =>
+    store.write(Array.from({ length: rows }, () => ({ key: key(number), value: Buffer.alloc(50_000, number) })));
+  const isFull = () => new SpaceGuard({ store, clock }).isFull();
+  try {
+    const writes = Array.from({ length: 20 }, (_, number) => write(number, 1 + number));
+    await until(() => store.isBlocked || store.has(key(19)));
+    assert.deepEqual([store.isBlocked, isFull()], [false, false]);
+    await Promise.all(writes);
+    for (const number of writes.keys()) assert.equal(store.get(key(number))[0], number);
+
+    void write(20, 30);
+    await until(isFull);
+  } finally {
+    restore();
+    await store.close();
+  }
 });
 
 void test('a data directory on tmpfs gets a warning, even before it exists', requiresMount(), (t) => {

@@ -26,7 +26,8 @@ const openOver = (tree: Store, directory: string, checkpointBytes: number): Prom
     path: join(directory, 'journal'),
     checkpointBytes,
     transactionRows: 3,
-    preparedBytes: 1_000_000,
+    preparedBytes: checkpointBytes === Infinity ? 0 : 1_000_000,
+    isTight: () => checkpointBytes === Infinity,
     // No timer fires: a store that a test has abandoned would make a checkpoint after one idle second.
     clock: { ...systemClock, after: () => () => undefined },
     random: systemRandom,
@@ -70,6 +71,7 @@ function withoutMark(store: JournaledStore): Store {
 for (const [name, checkpointBytes] of [
   ['journaled store', 1_000_000],
   ['journaled store that is always at a checkpoint', 1],
+  ['journaled store that checkpoints only for lack of space', Infinity],
 ] as const) {
   storeContract(name, () => {
     const { path, remove } = temporaryDirectory();
