@@ -1,5 +1,5 @@
 /** The errors of the backup commands. */
-import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
+import { OperationError, problemOf, refused, tryLater } from '../../../runtime/base/errors.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 
 export const noTarget = (flag: string, reason: string): OperationError =>
@@ -18,7 +18,7 @@ export const keyFileUnreadable = (path: string, cause: unknown): OperationError 
   refused(
     'backupKeyUnreadable',
     {
-      problem: `Cannot read the backup key: ${cause instanceof Error ? cause.message : path}.`,
+      problem: `Cannot read the backup key: ${cause instanceof OperationError ? problemOf(cause.data).replace(/\.$/, '') : path}.`,
       fix: 'copy the key file to this machine, or name it with --key-file. For a new target, create a key with "ringpost backup keygen FILE".',
     },
     cause,

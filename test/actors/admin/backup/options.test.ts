@@ -86,7 +86,9 @@ void test('a configured key that is missing stops the backup, instead of leaving
   const world = await adminWorld();
   t.after(() => world.stop());
   await world.json(['set', 'backup.keyFile', join(world.directory, 'absent')]);
-  match((await world.cli(['backup', 'create', '--to', tempDir(t)])).err, /\[backupKeyUnreadable\]/);
+  const { err } = await world.cli(['backup', 'create', '--to', tempDir(t)]);
+  match(err, /\[backupKeyUnreadable\]/);
+  match(err, /absent: no such file or directory\.\s+Fix: copy the key file/);
 });
 
 void test('all endpoints that return secrets need the backup permission', () => {
