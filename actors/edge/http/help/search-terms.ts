@@ -58,6 +58,7 @@ const synonyms: Readonly<Record<string, string>> = {
   limit: 'max, maximum',
   masked: 'disposable, throwaway',
   microsoft: 'exchange, office 365, o365, m365',
+  'missing, never arrived': "never arrived, not arrived, not arriving, not received, not receiving, didn't arrive",
   phone: 'iphone, ipad, android, mobile',
   quota: 'mailbox size, mailbox full, mailbox limit, storage limit',
   'relay service': 'smart host, smarthost, connector',

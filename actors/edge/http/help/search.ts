@@ -78,7 +78,7 @@ const coverage = (title: string, anyTerm: RegExp): number =>
 
 export function search(entries: readonly Entry[], query: string): Results {
   const terms = termsOf(query);
-  const rated = entries.map((entry) => ({ entry, termCount: 0, rarity: 0, score: 0 }));
+  const rated = entries.map((entry) => ({ entry, termCount: 0, rarity: 0, titleRarity: 0, score: 0 }));
 
   for (const term of terms) {
     const scores = entries.map((entry) => relevance(entry, term));
@@ -87,15 +87,19 @@ export function search(entries: readonly Entry[], query: string): Results {
       if (scores[at] === 0) continue;
       each.termCount++;
       each.rarity += rarity;
+      if (each.entry.title.search(term.withSynonyms) >= 0) each.titleRarity += rarity;
       each.score += scores[at]! * rarity;
     }
   }
 
   const anyTerm = new RegExp(`((?:${terms.map(({ withSynonyms }) => withSynonyms.source).join('|')})[a-z]*)`, 'gi');
   const found = rated.filter(({ termCount }) => termCount > 0);
-  // A section may lack a term, and loses the more the rarer that term is.
-  for (const each of found)
-    each.score *= Math.sqrt(each.rarity) * each.entry.weight * (1 + coverage(each.entry.title, anyTerm));
+  for (const each of found) {
+    // A heading gains little from a common word alone, such as "mail".
+    const titleBonus = (coverage(each.entry.title, anyTerm) * each.titleRarity) / each.rarity;
+    // A section may lack a term, and loses the more the rarer that term is.
+    each.score *= Math.sqrt(each.rarity) * each.entry.weight * (1 + titleBonus);
+  }
 
   // A key, a command or a code leads to its own entry. A plain word, such as `relay`, asks for a topic.
   const names = /^[A-Z]?[a-z]+$/.test(query) ? [] : [query, `ringpost ${query}`];
