@@ -13,6 +13,9 @@ type Protocol = 'IMAP' | 'JMAP';
 type Change = { readonly folder: string | null } | { readonly isFlagged: boolean };
 type Operation = (user: Mailbox, mailbox: Mailbox, views: Views) => Promise<void>;
 
+/** Every fifth message is large. Chance would make the volume of a quarter vary by half, and the year needs it steady. */
+const largeBytesOf = (number: number): number => (number % 5 === 0 ? [1, 6, 3][number % 3]! * objectBytesMin : 0);
+
 export class Users {
   readonly #place: Workplace;
   readonly #random: SeededRandom;
@@ -90,7 +93,7 @@ export class Users {
       bcc: author !== null && random.isTrue(0.5) ? bcc : null,
       isNews: random.isTrue(0.3),
       hasFile: random.isTrue(0.4),
-      fillerBytes: random.isTrue(0.2) ? random.between(objectBytesMin, 6 * objectBytesMin) : random.between(0, 2000),
+      fillerBytes: largeBytesOf(number) + random.between(0, 2000),
       sending: { fromMs: model.nowMs(), untilMs: Infinity },
       ...{ arrivedMs: Infinity, state: 'sending', released: new Set() },
     };

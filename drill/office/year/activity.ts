@@ -34,6 +34,8 @@ export interface Year {
   readonly month: number;
   /** The time of the nodes. `Date.now()` is months ahead, because the year ends today. */
   nowMs(): number;
+  /** Makes a node return its unused memory, as it does when it is idle. */
+  rest(pid: number): Promise<void>;
 }
 
 /** Returns this month's third of the steps, so that each quarter has them all. A run of less than a year has all in each month. */

@@ -12,6 +12,7 @@ import { buffer } from 'node:stream/consumers';
 import { signedHeaders } from '../../../runtime/objects/s3/signature.ts';
 import type { Minio } from '../../harness/minio.ts';
 import { steadyPort } from '../../harness/process-ports.ts';
+import { pause } from '../../harness/wait.ts';
 import { type WrongClocks, wrongClocks } from '../../harness/wrong-clock.ts';
 import type { AtEnd } from '../stage-services.ts';
 import { monthMs } from './activity.ts';
@@ -43,6 +44,19 @@ const timerPreload = `
     for (const { run, dueMs } of waiting.values()) if (dueMs <= untilMs) run();
   }, 500).unref();`;
 
+/** Each thread of the named process collects its garbage once for each new request, as `resting-heap.ts` does. */
+const restPreload = `
+  const read = () => require('fs').readFileSync(__dirname + '/rest', 'utf8');
+  let request = read();
+  setInterval(() => {
+    if (read() === request) return;
+    request = read();
+    if (parseInt(request) !== process.pid) return;
+    for (const flavor of ['last-resort', 'regular']) gc({ type: 'major', execution: 'sync', flavor });
+  }, 500).unref();`;
+/** Time for the collections, and for V8 to release the pages. */
+const restMs = 3_000;
+
 export class YearClock implements WrongClocks {
   readonly environment: WrongClocks['environment'];
   readonly months: number;
@@ -57,9 +71,10 @@ export class YearClock implements WrongClocks {
     this.#clocks = wrongClocks(directory);
     this.setOffsets({});
     this.runSkippedTimers();
+    this.#signal('rest', '');
 
     const preload = join(directory, 'timers.cjs');
-    writeFileSync(preload, timerPreload);
+    writeFileSync(preload, `{${timerPreload}}\n{${restPreload}}`);
     this.environment = { NODE_OPTIONS: `${this.#clocks.environment['NODE_OPTIONS']} --require ${preload}` };
     // Commands such as `init` and `backup create` write dates too.
     Object.assign(process.env, this.#clocks.environment);
@@ -92,8 +107,18 @@ export class YearClock implements WrongClocks {
 
   /** Call it once the nodes have accepted the new time. */
   runSkippedTimers(): void {
-    const file = join(this.#directory, 'skipped-until');
-    writeFileSync(`${file}.next`, String(this.nowMs()));
+    this.#signal('skipped-until', String(this.nowMs()));
+  }
+
+  /** Makes a node return its unused memory. It would do so in the idle hours that the year skips. */
+  async rest(pid: number): Promise<void> {
+    this.#signal('rest', `${pid} ${Date.now()}`);
+    await pause(restMs);
+  }
+
+  #signal(name: string, text: string): void {
+    const file = join(this.#directory, name);
+    writeFileSync(`${file}.next`, text);
     renameSync(`${file}.next`, file);
   }
 }

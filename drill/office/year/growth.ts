@@ -47,6 +47,8 @@ const rowBounds: ReadonlyMap<string, number> = new Map([
   ['provisioned n', 1],
   // Permanent, for each account that has been suspended.
   ['send-limit b', 1],
+  // One for each folder that a client has selected. A person of the drill has fewer folders than this.
+  ['mailbox recent', 12],
   // JMAP submissions and identities.
   ['mailbox r', 2_200],
   ['mailbox rc', 2_200],
@@ -118,6 +120,8 @@ export class Growth implements Activity {
     this.#measuredMonth = month;
 
     const { id, dir, life } = stage.members[0]!;
+    // A busy heap takes longer than the run to reach its full size, and its garbage would look like a leak.
+    await this.#year.rest(life.pid);
     const memory = this.#add('memory', 'MiB', rssAnonBytesOf(life.pid) / 2 ** 20);
     const rows = await this.#measureRows(dir);
     const disk = this.#measureFiles(dir);

@@ -57,6 +57,7 @@ export class YearRun {
         return clock.month;
       },
       nowMs: () => clock.nowMs(),
+      rest: (pid) => clock.rest(pid),
     };
     this.#activities = new Map(
       known.filter((name) => chosen.includes(name)).map((name) => [name, activities[name]!(year)]),
