@@ -132,8 +132,8 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
 
   unlock,
 
-  setEnabled(turn, { enabled, isOffboarded }) {
-    const { isBlocked: _replaced, isOffboarded: wasOffboarded, ...row } = accountOf(turn);
+  setEnabled(turn, { enabled, isOffboarded, isForRemoval }) {
+    const { isBlocked: _replaced, isOffboarded: wasOffboarded, isDisabledByRemoval, ...row } = accountOf(turn);
     if (enabled && row.managed?.state !== 'enabled') refuseIfManaged(row, 'enabled');
     turn.put(accountKey, {
       ...row,
@@ -141,6 +141,7 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
       ...(enabled ? {} : { disabledMs: turn.nowMs }),
       ...(!enabled && row.managed && { isBlocked: true }),
       ...(!enabled && (isOffboarded ?? wasOffboarded) && { isOffboarded: true }),
+      ...(isForRemoval && (row.enabled || isDisabledByRemoval) && { isDisabledByRemoval: true }),
     } satisfies AccountRow);
     return {};
   },

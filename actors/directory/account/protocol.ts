@@ -84,6 +84,8 @@ export interface AccountFacts {
   readonly isBlocked?: true;
   /** Set from a complete `account offboard` until the account is enabled. */
   readonly isOffboarded?: true;
+  /** Set while only an unfinished removal keeps it disabled. A repeated removal then saves it as enabled. */
+  readonly isDisabledByRemoval?: true;
   /** Set when an operator has allowed a directory to give this local or suspended account to the person with its address. */
   readonly isAdoptable?: true;
   /** Set from its first masked address on. */
@@ -238,8 +240,13 @@ export type AccountCommand =
   | { readonly kind: 'setManaged'; readonly managed: ManagedAccount | null; readonly displayName?: string }
   /** Needs the level 0.2.0. */
   | { readonly kind: 'setAdoptable'; readonly isAdoptable: boolean }
-  /** `isOffboarded` needs the level 0.3.0. */
-  | { readonly kind: 'setEnabled'; readonly enabled: boolean; readonly isOffboarded?: true }
+  /** `isOffboarded` and `isForRemoval` need the level 0.3.0. */
+  | {
+      readonly kind: 'setEnabled';
+      readonly enabled: boolean;
+      readonly isOffboarded?: true;
+      readonly isForRemoval?: true;
+    }
   /** Needs the feature `accessControl`. Turning it on also ends the mail sessions that used the main password. */
   | SetAppPasswordsOnly
   | { readonly kind: 'setSavesSent'; readonly savesSent: boolean }

@@ -78,7 +78,7 @@ export async function disableAndSave(
   if ((await readSaved(context, mailboxId))?.stamp === stampOf(facts)) return;
 
   const ref = accounts.ref(accountId);
-  await ask(context, ref, { kind: 'setEnabled', enabled: false });
+  await ask(context, ref, { kind: 'setEnabled', enabled: false, isForRemoval: true });
 
   const batches: Record<string, number | null> = {};
   for (const holding of await context.holdings()) {
@@ -93,7 +93,7 @@ export async function disableAndSave(
   const found = await query(context, addresses.ref(address), { kind: 'resolve' });
   const forward = found.known && found.target.type === 'mailbox' ? found.target.forward : undefined;
   const saved: SavedAccount = {
-    facts,
+    facts: facts.isDisabledByRemoval ? { ...facts, enabled: true } : facts,
     stamp: stampOf(await query(context, ref, { kind: 'facts' })),
     savedMs: context.clock.nowMs(),
     password: credentials.find(({ kind, isInLdap }) => kind === 'password' && !isInLdap) ?? null,

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { localCaller } from '../../../../actors/admin/access/caller.ts';
+import { removeAccount } from '../../../../actors/admin/account/account-lifecycle.ts';
 import { undeleteAccount } from '../../../../actors/admin/account/undelete/undelete.ts';
 import { accountOf, ask, query } from '../../../../actors/admin/directory.ts';
 import { readProtection } from '../../../../actors/admin/mailbox/recovery/restore-protection.ts';
@@ -297,6 +298,23 @@ void test('a folder of a shared mailbox whose last rights are unknown is restore
   assert.match(await rightsOf(bob, address, 'Pay'), /r/);
 });
 
+void test('an account whose removal was interrupted returns enabled, unless an operator disabled it meanwhile', async (t) => {
+  const { run, context } = await open(t);
+  const dying = (ref: any, command: any, options: any) =>
+    command.kind === 'savePart' ? Promise.reject(new Error('killed')) : context.core.ask(ref, command, options);
+  const core = new Proxy(context.core, { get: (real, name) => (name === 'ask' ? dying : Reflect.get(real, name)) });
+  const isEnabledAfter = async (...meanwhile: string[]): Promise<boolean> => {
+    await assert.rejects(removeAccount({ ...context, core }, ann), /killed/);
+    await assert.rejects(removeAccount({ ...context, core }, ann), /killed/);
+    await run(...meanwhile, 'account remove ann@', 'account undelete ann@ --enable');
+    return (await query(context, accounts.ref((await accountOf(context, ann)).accountId), { kind: 'facts' })).enabled;
+  };
+
+  assert.equal(await isEnabledAfter(), true);
+  assert.equal(await isEnabledAfter('account disable ann@'), false);
+  assert.equal(await isEnabledAfter(), false);
+});
+
 void test('a removal and an undelete can be interrupted after any step', onlyInLongRun, async (t) => {
   const { run, call, world, context, subjects, mailboxId } = await open(t);
   await run('address add a@ --to ann@', 'group create team@ ann@', 'suppression add left@outside.test --sender ann@');
@@ -312,8 +330,9 @@ void test('a removal and an undelete can be interrupted after any step', onlyInL
   for (let cut = 0, completed = 0; completed < 2; cut++) {
     completed = 0;
     for (const name of ['account-remove', 'account-undelete']) {
+      const args = { address: ann, ...(name === 'account-undelete' && { enable: true }) };
       world.failAfterAsks(cut);
-      const error = await call(name, { address: ann }).then(
+      const error = await call(name, args).then(
         () => null,
         (each: any) => each,
       );
@@ -324,10 +343,10 @@ void test('a removal and an undelete can be interrupted after any step', onlyInL
           assert.notEqual((await accountOf(context, ann)).mailboxId, mailboxId);
           await run('account remove ann@ --purge');
         }
-        await call(name, { address: ann });
+        await call(name, args);
       }
     }
-    await run('account enable ann@');
+    assert.equal((await query(context, ref, { kind: 'facts' })).enabled, true, `cut ${cut}`);
     assert.deepEqual(await stateOf(), before, `cut ${cut}`);
   }
 });
