@@ -79,10 +79,12 @@ export class Users {
     const addressOf = ({ name }: Mailbox): string =>
       random.pick([...model.addresses].filter(([, owner]) => owner === name))[0];
     const others = [...this.#place.people(), mailboxes.get(sharedMailbox)!].filter((each) => each !== author);
-    const [hidden, ...named] = random.pickSome(others, random.between(2, 3)).map(addressOf);
+    // Each copy is indexed, so the number of copies of the largest messages decides the size of the search index.
+    const isLargest = largeBytesOf(number) > objectBytesMin;
+    const [hidden, ...named] = random.pickSome(others, isLargest ? 2 : random.between(2, 3)).map(addressOf);
     // Inbound mail is released for each recipient, and the manual promises one copy only for the recipients of one delivery.
     const groups =
-      mark === 'quarantine' && author === null
+      isLargest || (mark === 'quarantine' && author === null)
         ? []
         : random.pickSome([...model.groups.keys()], random.pick([0, 0, 0, 1, 2]));
     const outside = author !== null && random.isTrue(0.4) ? [`to${number}@${remoteDomain}`] : [];
@@ -121,7 +123,7 @@ export class Users {
     const mail = this.#compose(author, author === null ? 'smtp' : 'submission');
     let attempts = 0;
     return this.#send(mail, () =>
-      sendBySmtp(this.#place.anyNode(), author, mail, attempts++ === 0 && mail.number % 5 === 0),
+      sendBySmtp(this.#place.anyNode(), author, mail, attempts++ === 0 && mail.number % 4 === 0),
     );
   }
 
