@@ -137,6 +137,8 @@ void test('help: everyday words, also those of Exchange and Google, find the pag
     'account hacked': 'mail/break-in-and-leaving',
     'create distribution group': 'mail/groups',
     'public folders': 'mail/shared-mailboxes',
+    'shared mailbox send as': 'mail/shared-mailboxes',
+    'who changed a setting': 'monitor/audit',
     'blacklist sender': 'mail/block-and-allow',
     'safe senders': 'mail/block-and-allow',
     'too much junk mail': 'mail/spam',
