@@ -47,10 +47,13 @@ export const imapIdle: Scenario = {
 
 async function run(settings: Settings, progress: (text: string) => void, isImap: boolean): Promise<Report> {
   const names: ServerName[] = [...(settings.hasRingpost ? (['ringpost'] as const) : []), ...settings.peers];
+  // From three quarters of smtp.connectionsMax, idle sessions are closed after 10 s.
+  const limit = `smtp.connectionsMax=${Math.max(16_000, Math.ceil(1.5 * settings.connections))}`;
+  const raised = { ...settings, sets: [limit, ...settings.sets] };
   const held: Held[] = [];
   for (const name of names) {
     progress(`${settings.connections} connections to ${name}`);
-    held.push(await withServer(settings, name, 1, (server) => hold(settings, server, isImap), { hasImap: isImap }));
+    held.push(await withServer(raised, name, 1, (server) => hold(settings, server, isImap), { hasImap: isImap }));
   }
   return {
     servers: held.map(({ label }) => label),

@@ -19,7 +19,8 @@ const bytesEachMax = 5 * 30_000;
 const manyFiles = ['sh', '-c', 'ulimit -n "$(ulimit -Hn)" && exec "$0" "$@"'];
 
 void test('idle: ten thousand open sessions fit into memory, and a new client is served', async (t) => {
-  const sets = ['smtp.threads=1', 'smtp.idleTimeoutMs=600000'];
+  // From three quarters of smtp.connectionsMax, idle sessions are closed after 10 s.
+  const sets = ['smtp.threads=1', 'smtp.idleTimeoutMs=600000', 'smtp.connectionsMax=16000'];
   const node = await nodeFor(t, { sets, wrapper: manyFiles });
   const beforeBytes = rssAnonBytes(node.pid);
   const holder = spawn(
