@@ -1,11 +1,21 @@
 /** Drafts and sending with several tabs, an expired session, and a browser that refuses to store. */
 import { deepEqual, equal } from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import type { Page } from 'playwright-core';
 import { enterPassword } from '../support/sign-in.ts';
 import { body, composer, expectTexts, isSubmission, press, write } from './drafting.ts';
 import { checkView, type World } from './world.ts';
 
 const withoutLocks = 'delete Navigator.prototype.locks';
+
+/** Ends the session and acts. Requests wait meanwhile, or one in the background could show the sign-in first. */
+async function afterExpiry(page: Page, act: () => Promise<void>): Promise<void> {
+  const acted = Promise.withResolvers<void>();
+  await page.route('**/jmap/**', (route) => acted.promise.then(() => route.continue()));
+  await page.context().clearCookies();
+  await act();
+  acted.resolve();
+}
 
 export async function run(t: TestContext, world: World): Promise<void> {
   for (const script of ['', withoutLocks]) {
@@ -57,14 +67,12 @@ export async function run(t: TestContext, world: World): Promise<void> {
     const { page, jmap, address, password } = await world.newUser(t);
     const signIn = (): Promise<void> => enterPassword(page, address, password);
     await write(page, address, 'Session', 'Before');
-    await page.context().clearCookies();
-    await page.keyboard.type(' and after');
+    await afterExpiry(page, () => page.keyboard.type(' and after'));
     await signIn();
     await body(page).getByText('Before and after').waitFor();
     await expectTexts(jmap, 'drafts', ['Before and after']);
     await composer(page).getByText('Saved', { exact: true }).waitFor();
-    await page.context().clearCookies();
-    await press(page, 'Send');
+    await afterExpiry(page, () => press(page, 'Send'));
     await signIn();
     await expectTexts(jmap, 'sent', ['Before and after']);
     await expectTexts(jmap, 'drafts', []);
