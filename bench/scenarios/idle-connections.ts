@@ -59,7 +59,7 @@ async function run(settings: Settings, progress: (text: string) => void, isImap:
     servers: held.map(({ label }) => label),
     tables: [
       {
-        title: `after ${holdMs / 1000} s idle`,
+        title: `after ${holdMs / 1000} s idle${isImap ? '' : `, Ringpost with ${raised.sets.join(' ')}`}`,
         heads: ['server', 'opened', 'lost', 'opened in s', 'KiB each', 'RssAnon MiB', 'cpu ms/s while idle'],
         rows: held.map((h) => [
           ...[h.name, h.opened, h.lost, h.openSeconds, h.kibEach, h.after.rssAnonBytes / 2 ** 20, h.cpuMsPerSecond],
