@@ -280,6 +280,9 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
           : `${key} is already ${said(catalogue, key, after)}.`,
       );
       if (answer.inForce && !cli.isJson) cli.note(`${inForceText(answer.inForce)}. To skip the wait, add --now.`);
+      // No automatic retry: a relay that is not fully set up yet could bounce the entire queue.
+      if (answer.changed && /^(?:relay$|routes\.)/.test(answer.key) && !cli.isJson)
+        cli.note('Deferred mail waits for its next retry. To send it now, run "ringpost queue retry --state queued".');
     },
   },
   {

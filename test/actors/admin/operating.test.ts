@@ -115,6 +115,14 @@ void describe('status, settings, dead letters, quick start', () => {
     assert.equal((await world.cli(['set', 'smtp.hopsMax'])).status, 2);
   });
 
+  void test('a new relay or route says how to end the back-off of queued mail', async () => {
+    for (const key of ['relay', 'routes.example.com']) {
+      assert.match((await world.cli(['set', key, '127.0.0.1:2526'])).err, /queue retry --state queued/);
+      assert.doesNotMatch((await world.cli(['set', key, '127.0.0.1:2526'])).err, /queue retry/);
+      assert.doesNotMatch((await world.cli(['set', key, '--default', '--json'])).err, /queue retry/);
+    }
+  });
+
   void test('dead letters are listed, retried and dropped by id', async () => {
     assert.match((await world.cli(['dead-letters', 'list'])).text, /3\.17\s+2023-11-14T22:13:20\.000Z\s+mailbox m1/);
     await world.json(['dead-letters', 'retry', '3.17']);
