@@ -190,6 +190,18 @@ void test('purge-deleted and turning the setting off both free the kept mail', a
   await until('the kept message is removed', async () => (await world.kept()) === 0, 30_000, 10);
 });
 
+void test('purge-deleted says that preserved mail stays, without revealing a hold', async (t) => {
+  const world = await annsWorld(t);
+  await world.json(['set', 'mailbox.keepDeleted', '1d']);
+  await world.expunge(inbox, [1]);
+  const plain = await world.cli(['mailbox', 'purge-deleted', '--all']);
+  assert.match(plain.err, /legal hold or a minimum retention stays preserved/);
+
+  await world.json(['legal-hold', 'add', 'ann@example.org']);
+  await world.expunge(inbox, [2]);
+  assert.equal((await world.cli(['mailbox', 'purge-deleted', '--all'])).err, plain.err);
+});
+
 void test('--since takes a duration or a time, and rejects what is ambiguous', () => {
   const nowMs = Date.UTC(2026, 2, 10);
   assert.deepEqual(

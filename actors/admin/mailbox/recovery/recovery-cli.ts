@@ -122,6 +122,9 @@ const purgeDeleted: CliRow = {
       ({ mailboxes, messages, sizeBytes }) =>
         `Purged ${formatPlural(messages, 'deleted message')} (${formatSize(sizeBytes)}) from ${formatPlural(mailboxes, 'mailbox', 'mailboxes')}.`,
     );
+    // The same for every mailbox, because this operator may lack the permission to see holds.
+    if (total.messages > 0 && !cli.isJson)
+      cli.note('Any mail under a legal hold or a minimum retention stays preserved.');
   },
 };
 
