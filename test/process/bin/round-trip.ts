@@ -14,7 +14,7 @@ export interface Installed {
   readonly command: readonly [string, ...string[]];
   /** The node keeps its data in `./data` below `cwd`. */
   readonly options: SpawnOptions;
-  /** The node is killed at the end, and its clean stop is not checked. */
+  /** The node is killed at the end, and its clean stop is not checked. It bundles no page, because esbuild's exit sends it SIGCHLD. */
   readonly cannotHandleSignals?: boolean;
 }
 
@@ -67,7 +67,9 @@ export async function assertRoundTrip(installed: Installed, whileRunning?: () =>
     await expectSuccess(run(installed, ['account', 'passwd', address, '--password-stdin'], password));
     await send(ports.smtp);
     await assertReturned(ports.imap);
-    await assertWebFiles((path) => fetch(`http://127.0.0.1:${ports.http}${path}`));
+    const get = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${ports.http}${path}`);
+    if (installed.cannotHandleSignals === true) assert.match(await (await get('/console')).text(), /<script/);
+    else await assertWebFiles(get);
     await whileRunning?.();
   } finally {
     node.kill(installed.cannotHandleSignals === true ? 'SIGKILL' : 'SIGTERM');
