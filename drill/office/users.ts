@@ -16,6 +16,12 @@ type Operation = (user: Mailbox, mailbox: Mailbox, views: Views) => Promise<void
 /** Every fifth message is large. Chance would make the volume of a quarter vary by half, and the year needs it steady. */
 const largeBytesOf = (number: number): number => (number % 5 === 0 ? [1, 6, 3][number % 3]! * objectBytesMin : 0);
 
+/** Returns the value for a message. Each block of messages has all values once, in a seeded order, so the mix of mail stays steady. */
+export function dealt<Value>(values: readonly Value[], seed: number, number: number): Value {
+  const random = new SeededRandom(seed * 1_000_003 + Math.floor(number / values.length));
+  return random.pickSome(values, values.length)[number % values.length]!;
+}
+
 export class Users {
   readonly #place: Workplace;
   readonly #random: SeededRandom;
@@ -75,7 +81,8 @@ export class Users {
     const { model, mailboxes, stage } = this.#place;
     const number = model.mails.length;
     const random = new SeededRandom(stage.seed * 1_000_003 + number);
-    const mark = random.isTrue(0.4) ? random.pick(marks.filter((each) => author !== null || each !== 'footer')) : null;
+    const dealtMark = dealt([...marks, ...Array<null>(6).fill(null)], stage.seed + 1, number);
+    const mark = author === null && dealtMark === 'footer' ? null : dealtMark;
     const addressOf = ({ name }: Mailbox): string =>
       random.pick([...model.addresses].filter(([, owner]) => owner === name))[0];
     const others = [...this.#place.people(), mailboxes.get(sharedMailbox)!].filter((each) => each !== author);
@@ -86,8 +93,9 @@ export class Users {
     const groups =
       isLargest || (mark === 'quarantine' && author === null)
         ? []
-        : random.pickSome([...model.groups.keys()], random.pick([0, 0, 0, 1, 2]));
-    const outside = author !== null && random.isTrue(0.4) ? [`to${number}@${remoteDomain}`] : [];
+        : random.pickSome([...model.groups.keys()], dealt([0, 0, 0, 1, 2], stage.seed + 2, number));
+    const goesOutside = author !== null && dealt([true, true, false, false, false], stage.seed + 3, number);
+    const outside = goesOutside ? [`to${number}@${remoteDomain}`] : [];
     const bcc = random.isTrue(0.7) || author === null ? hidden! : `bcc${number}@${remoteDomain}`;
     const mail: Mail = {
       ...{ number, via, mark, author: author?.name ?? null, to: [...named, ...groups, ...outside] },

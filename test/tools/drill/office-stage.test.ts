@@ -7,6 +7,7 @@ import { planFaults, planMonthlyFaults } from '../../../drill/office/faults.ts';
 import { judgeMemory, type MemorySample } from '../../../drill/office/memory.ts';
 import { faultKinds, parseOfficeOptions } from '../../../drill/office/options.ts';
 import { judgeWork } from '../../../drill/office/report.ts';
+import { dealt } from '../../../drill/office/users.ts';
 import { keepsGrowing } from '../../../drill/office/year/growth.ts';
 
 const seeds = fc.nat(999_999_999);
@@ -108,4 +109,17 @@ void test('a figure that rises all year is growth, and a plateau, a peak, a step
   assert.ok(!grows((month) => (month === 12 ? 900 : 100)));
   assert.ok(!grows((month) => (month >= 7 ? 900 : 100)));
   assert.ok(!grows((month) => month));
+});
+
+void test('each block of messages has the same mix, in an order that varies', () => {
+  const values = [0, 0, 0, 1, 2];
+  fc.assert(
+    fc.property(seeds, (seed) => {
+      const blocks = Array.from({ length: 40 }, (_, block) =>
+        values.map((_value, at) => dealt(values, seed, block * values.length + at)),
+      );
+      for (const block of blocks) assert.equal(block.map(String).sort().join(), values.join());
+      assert.ok(new Set(blocks.map(String)).size > 1);
+    }),
+  );
 });
