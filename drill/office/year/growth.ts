@@ -23,6 +23,13 @@ interface Series {
 const noise = { rows: 8, KiB: 32, MiB: 2 } as const;
 /** These vary eight times as much: with the rules and holds of the month, or with the work that is in flight. */
 const unsteadyKinds = /^(?:held-mail .*|mailbox e?p|tiering queue|\(log\))$/;
+/** The figures that do not have the default margin of `keepsGrowing`. */
+const margins: ReadonlyMap<string, number> = new Map([
+  // Most memory is fixed, so a leak is a smaller share of it.
+  ['memory', 0.1],
+  // The search index varies by a quarter with the indexing, merges and purges that are still due.
+  ['mailbox x', 0.35],
+]);
 /** The amount of mail is steady only in the second quarter, and two more must follow. */
 const judgedMonthsMin = 12;
 
@@ -138,10 +145,8 @@ export class Growth implements Activity {
     if (months < judgedMonthsMin) return;
 
     for (const { name, unit, values } of this.#series.values()) {
-      // Most memory is fixed, so a leak is a smaller share of it.
-      const margin = name === 'memory' ? 0.1 : undefined;
       const noiseMax = noise[unit] * (unsteadyKinds.test(name) ? 8 : 1);
-      if (rowBounds.has(name) || name === 'logs' || !keepsGrowing(values, noiseMax, margin)) continue;
+      if (rowBounds.has(name) || name === 'logs' || !keepsGrowing(values, noiseMax, margins.get(name))) continue;
       place.report('wrong', `The size of ${name}`, `does not level off: ${values.map(Math.round).join(' ')} ${unit}`);
     }
   }

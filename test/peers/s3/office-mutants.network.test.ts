@@ -48,5 +48,6 @@ for (const { name, months, activities, edits } of upkeepMutants) {
       [],
       output,
     );
+    for (const { seenAs } of edits) t.diagnostic(lines.split('\n').find((line) => seenAs.test(line)) ?? '');
   });
 }

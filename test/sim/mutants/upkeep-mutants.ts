@@ -194,4 +194,18 @@ export const upkeepMutants: readonly UpkeepMutant[] = [
       },
     ],
   },
+  // It needs its own run, because a node that leaks memory pauses indexing.
+  {
+    name: 'year: the search index keeps deleted mail',
+    months: 12,
+    activities: 'retention,growth',
+    edits: [
+      {
+        seenAs: /^wrong: The size of mailbox x does not level off/m,
+        file: 'actors/user-data/search/indexer/segment-upkeep.ts',
+        find: 'if (dead.size > 0) await rows.prune([], [...dead]);',
+        put: 'dead.clear();',
+      },
+    ],
+  },
 ];
