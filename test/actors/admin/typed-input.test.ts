@@ -47,7 +47,8 @@ void test('a plausible value gets no warning', async () => {
     ['mailbox.quotaBytes', '1073741824', '1073741824'],
     ['relay', '[smtp.example.net.]:587', 'smtp.example.net:587'],
   ] as const) {
-    assert.equal((await world.cli(['set', key, typed])).err, '', typed);
+    const note = key === 'relay' ? /^Deferred mail waits .*\n$/ : /^$/;
+    assert.match((await world.cli(['set', key, typed])).err, note, typed);
     assert.equal(await stored(key), value);
   }
 });
