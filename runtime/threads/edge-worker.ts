@@ -51,6 +51,7 @@ export class EdgeWorker {
   /** The uncaught error or the exit code that ended the thread, without a stack trace. */
   #cause: string | undefined;
   #hasCrashed = false;
+  #isKilled = false;
 
   constructor(options: EdgeWorkerOptions, onEnd: (reason: string) => void) {
     const { name, entry, clock, log, heap, client } = options;
@@ -112,7 +113,8 @@ export class EdgeWorker {
       await this.control.start({ shardCount: target.shardCount, config });
     } catch (error) {
       if (this.#cause === undefined) throw error;
-      log.error({ thread: name, reason: this.#reason }, 'worker exited during startup');
+      if (this.#hasCrashed || !this.#isKilled)
+        log.error({ thread: name, reason: this.#reason }, 'worker exited during startup');
       throw workerEndedAtStart(this.#cause);
     }
   }
@@ -124,6 +126,7 @@ export class EdgeWorker {
 
   /** Ends the thread at once. `onEnd` is called before this settles. */
   async kill(): Promise<void> {
+    this.#isKilled = true;
     await this.#worker.terminate();
   }
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../../runtime/base/clock.ts';
+import { EdgeWorker } from '../../../runtime/threads/edge-worker.ts';
 import { Supervisor } from '../../../runtime/threads/supervisor.ts';
 import type { FrailConfig } from './frail-edge.ts';
 import { PlainTarget } from './plain-target.ts';
@@ -62,11 +63,23 @@ for (const [source, message] of [
   ['process.exit(7)', /frail-1 did not start: .*code 7/],
 ] as const) {
   void test(`a worker that fails to load reports the cause: ${source}`, async () => {
-    const { edge } = supervised({}, new URL(`data:text/javascript,${source}`));
+    const { edge, lines } = supervised({}, new URL(`data:text/javascript,${source}`));
     edge.load();
     await assert.rejects(edge.begin(), { code: 'workerLost', message });
+    assert.deepEqual(lines, ['worker exited during startup']);
   });
 }
+
+void test('a worker that is killed while it starts is not logged as a failure', async () => {
+  const lines: string[] = [];
+  const add = (_fields: unknown, text: string): void => void lines.push(text);
+  const log = { info: add, warn: add, error: add };
+  const entry = new URL('./frail-edge.ts', import.meta.url);
+  const worker = new EdgeWorker({ name: 'frail-1', entry, clock: systemClock, log }, () => undefined);
+
+  await Promise.all([assert.rejects(worker.start(new PlainTarget(), {}), { code: 'workerLost' }), worker.kill()]);
+  assert.deepEqual(lines, []);
+});
 
 for (const fault of ['throw', 'exit', 'memory']) {
   void test(`fault "${fault}": what is pending fails as transient, and the worker serves again`, async () => {
