@@ -1,7 +1,7 @@
 /** The office drill against a Ringpost with a planted bug. A drill that passed here would prove nothing when it passes elsewhere. */
 // Tier: long
 // No slice: it runs the office drill several times.
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { nodeProgram } from '../../../drill/harness/child.ts';
 import { runCommand } from '../../../drill/harness/process-command.ts';
@@ -12,7 +12,8 @@ import { upkeepMutants } from '../../sim/mutants/upkeep-mutants.ts';
 import { tempDir } from '../../support/process-place.ts';
 
 const words = 'drill/main.ts --office --faults none --seed 1 --json --program test/sim/mutants/program.ts';
-const timeoutMs = 900_000;
+/** Twelve months take over 15 minutes on a busy machine. The runner ends a test after 30. */
+const timeoutMs = 1_740_000;
 
 async function failedDrill(t: TestContext, name: string, options: string) {
   // A failed drill keeps its directory.
@@ -23,6 +24,7 @@ async function failedDrill(t: TestContext, name: string, options: string) {
   });
   const output = `${stderr}${stdout.toString()}`;
   equal(status, 1, output);
+  ok(stdout.length > 0, `The drill ended without a report, or exceeded its time limit.\n${output}`);
   const { findings } = JSON.parse(stdout.toString()) as OfficeResult;
   return { findings, output };
 }
