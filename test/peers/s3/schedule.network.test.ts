@@ -82,10 +82,10 @@ void test('the schedule reports a failure, recovers, and survives the loss of th
     Boolean((await overviewAt(survivor))?.lastBackup),
   );
   t.diagnostic(`the backup was complete ${Math.round(tookMs)} ms later`);
-  await waitFor('it is verified and pruned', async () => {
-    const overview = await overviewAt(survivor);
-    return Boolean(overview?.lastVerify) && overview?.running === null;
-  });
+  // Pruning starts a moment after the verification, and the line names a running job instead of the next backup.
+  await waitFor('status shows the verification and the next backup', async () =>
+    /backup +last .* ago · verified .* ago · next in 23 h/.test((await survivor.cli(['status'])).stdout.toString()),
+  );
   const { backup, problems } = await survivor.ask<{ backup: BackupOverview; problems: { code: string }[] }>(['status']);
   deepEqual(
     problems.filter(({ code }) => code.startsWith('backup')),
@@ -93,7 +93,6 @@ void test('the schedule reports a failure, recovers, and survives the loss of th
   );
   notEqual(backup.lastBackup?.id, '');
   equal(backup.lastVerify?.id, backup.lastBackup?.id);
-  match((await survivor.cli(['status'])).stdout.toString(), /backup +last .* ago · verified .* ago · next in 23 h/);
   const metrics = await (await fetch(`http://127.0.0.1:${survivor.httpPort}/metrics`)).text();
   match(metrics, /^ringpost_backup_verify_age_seconds\S* \d/m);
 
