@@ -40,6 +40,9 @@ void test('promote: refused while a majority lives; then mail is taken again, a 
   await until('the third has all', hasAll, msMax);
 
   await second.kill();
+  const isMissed = async (): Promise<boolean> =>
+    (await cluster.status(survivor)).nodes.filter(({ alive }) => alive).length === 2;
+  await until('the second is missed', isMissed, msMax);
   const early = await survivor.cli(['promote', '--yes']);
   assert.equal(early.status, 1);
   assert.match(early.stderr, /2 of 3 .*\[promotionRefused\]/s);
