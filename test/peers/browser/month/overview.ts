@@ -25,6 +25,12 @@ const checkAgainUntil = (page: Page, what: string, isTrue: () => Promise<boolean
     return await isTrue();
   });
 
+/** Each task needs a request that the other admin can repeat. Opening the page that is already shown makes none. */
+async function loadOverview(page: Page): Promise<void> {
+  await open(page, 'Overview');
+  await Promise.all([page.waitForResponse('**/admin/v1/*'), page.reload()]);
+}
+
 async function followAdvice(office: Office): Promise<void> {
   const { page, node } = office;
   await open(page, 'Overview');
@@ -60,6 +66,7 @@ async function asDomainAdmin(office: Office): Promise<void> {
   const { page, errors } = await openTab(browser);
   await publish(office, 'other.example');
   dns.zone.delete('TXT _dmarc.example.org');
+  await loadOverview(office.page);
 
   await page.goto(`${originOf(node)}/console`);
   await page.getByLabel('Name').fill('zoe@other.example');
@@ -78,9 +85,7 @@ async function asDomainAdmin(office: Office): Promise<void> {
 }
 
 async function readManual({ page: consolePage, node }: Office): Promise<void> {
-  await open(consolePage, 'Overview');
-  // The task before can end on this page. Opening it then makes no request that the other admin could repeat.
-  await Promise.all([consolePage.waitForResponse('**/admin/v1/*'), consolePage.reload()]);
+  await loadOverview(consolePage);
   const opened = consolePage.waitForEvent('popup');
   await consolePage.getByRole('link', { name: 'Help', exact: true }).click();
   const page = await opened;
