@@ -64,22 +64,42 @@ const matching = (selector: string, text = /^/): string => `[...document.querySe
   .filter((each) => each.getClientRects().length > 0)
   .filter((each) => ${text}.test((each.getAttribute('aria-label') ?? '') + (each.labels?.[0] ?? each).textContent.trim()))`;
 
+/** Returns an expression that discards mouse events outside the elements, until one of them is clicked or `clickGuard` is aborted. */
+const guardingClick = (elements: string): string => `void ((guard) => {
+  window.clickGuard = guard;
+  for (const name of ['pointerdown', 'mousedown', 'pointerup', 'mouseup', 'click'])
+    addEventListener(name, (event) => {
+      if (!${elements}.some((each) => each.contains(event.target))) {
+        event.preventDefault();
+        event.stopImmediatePropagation();
+      } else if (name === 'click') guard.abort();
+    }, { capture: true, signal: guard.signal });
+})(new AbortController())`;
+
+/** An expression that removes the guard, and is true if the click missed. A page that the click has opened has no guard. */
+const endingGuard = `((guard) => {
+  const hasMissed = guard?.signal.aborted === false;
+  guard?.abort();
+  return hasMissed;
+})(window.clickGuard)`;
+
 /** Each action waits for its element. */
 export function actionsOf(driver: Driver) {
-  async function waitFor(expression: string): Promise<any> {
+  async function waitFor(expression: string, what = expression): Promise<any> {
     let value: unknown;
     // An evaluation fails while another page loads.
     const isTrue = async () => Boolean((value = await driver.evaluate(expression).catch(() => false)));
-    await until(expression, isTrue, waitMs, 100).catch(async (cause: unknown) => {
+    await until(what, isTrue, waitMs, 100).catch(async (cause: Error) => {
       const shown = await driver.evaluate(`(document.querySelector('dialog') ?? document.body).innerText`);
-      throw new Error(`The page shows: ${shown}`, { cause });
+      // The gate repeats only the first lines of a failure.
+      throw new Error(`${cause.message}. The page shows: ${shown}`.replaceAll(/\s+/g, ' '), { cause });
     });
     return value;
   }
 
   /** Returns the centre of the first match that nothing covers and that stands still. */
-  const centreOf = (selector: string, text?: RegExp): Promise<Point> =>
-    waitFor(`(async () => {
+  function centreOf(selector: string, text?: RegExp): Promise<Point> {
+    const expression = `(async () => {
       for (const element of ${matching(selector, text)}) {
         element.scrollIntoView({ block: 'nearest' });
         const { left, top, width, height } = element.getBoundingClientRect();
@@ -87,8 +107,20 @@ export function actionsOf(driver: Driver) {
         await ${settled};
         if (element.contains(document.elementFromPoint(point.x, point.y))) return point;
       }
-    })()`);
-  const click = async (selector: string, text?: RegExp) => await driver.point(await centreOf(selector, text));
+    })()`;
+    return waitFor(expression, `${selector} ${text ?? ''} can be clicked`);
+  }
+
+  /** A late response can move the element after it was measured. Such a click is discarded and repeated. */
+  async function click(selector: string, text?: RegExp): Promise<void> {
+    const hits = async (): Promise<boolean> => {
+      const point = await centreOf(selector, text);
+      await driver.evaluate(guardingClick(matching(selector, text)));
+      await driver.point(point);
+      return !(await driver.evaluate(endingGuard).catch(() => false));
+    };
+    await until(`a click hits ${selector} ${text ?? ''}`, hits, waitMs);
+  }
 
   return {
     ...driver,
