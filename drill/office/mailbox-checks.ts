@@ -259,11 +259,16 @@ export async function readLeaver(place: Workplace, mailbox: Mailbox): Promise<vo
   reconcile(place, mailbox.name, found);
 }
 
-export async function checkLeaver(place: Workplace, leaver: Mailbox, node: StageNode): Promise<void> {
+export async function checkLeaver(
+  place: Workplace,
+  leaver: Mailbox,
+  node: StageNode,
+  isTokenOnly = false,
+): Promise<void> {
   const { name, address, password, token } = leaver;
   const logIn = async (secret: string): Promise<void> => (await ImapView.open(node, address, secret)).client.close();
   const ways: Readonly<Record<string, () => Promise<unknown>>> = {
-    'IMAP with the password': () => logIn(password),
+    ...(!isTokenOnly && { 'IMAP with the password': () => logIn(password) }),
     'IMAP with a token': () => logIn(token),
     JMAP: () => new JmapView(node, token, '').accounts(),
     submission: () => withSmtp(node, leaver, () => Promise.resolve()),

@@ -96,7 +96,9 @@ class Team {
 
   async checkLockOuts(): Promise<void> {
     const { place } = this.#year;
-    await Promise.all(this.#ended.map((login) => checkLeaver(place, login, place.anyNode())));
+    // LDAP itself rejects the password of a person on leave. Only a token shows whether the cluster has suspended them.
+    const isOnLeave = (login: Mailbox): boolean => login === this.#onLeave?.person;
+    await Promise.all(this.#ended.map((login) => checkLeaver(place, login, place.anyNode(), isOnLeave(login))));
   }
 
   counts(): (readonly [string, number])[] {
