@@ -130,8 +130,9 @@ export class Checks {
   }
 
   /** A remote server may get a message again for each attempt in the in-doubt ledger. */
-  async #checkRepeats(): Promise<void> {
+  async checkRepeats(): Promise<void> {
     const place = this.#place;
+    this.#readSink();
     const doubts: string[] = [];
     let after: unknown = null;
     do {
@@ -177,6 +178,6 @@ export class Checks {
       for (const slot of this.#missing(mail))
         place.report('lost', nameOf({ mail, slot }), 'was accepted, and is not there');
     this.#awaited.clear();
-    await this.#checkRepeats();
+    await this.checkRepeats();
   }
 }

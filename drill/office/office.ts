@@ -118,6 +118,10 @@ export class WorkingOffice implements Office {
     return place.takeFindings();
   }
 
+  checkRepeats(): Promise<void> {
+    return this.#checks.checkRepeats();
+  }
+
   tallies(): Readonly<Record<string, Tally>> {
     return this.place.tallies;
   }

@@ -132,6 +132,8 @@ export class YearRun {
       const { domains } = await stage.admin<{ domains: { items: number }[] }>('queue-domains', { after: null });
       return domains.every(({ items }) => items === 0) ? null : `does not drain: ${JSON.stringify(domains)}`;
     });
+    // A message in doubt may have been sent again since the comparison, and its record expires with the month.
+    await this.#office.checkRepeats();
 
     clock.nextMonth();
     stage.announce(`month ${clock.month}: ${new Date(clock.nowMs()).toISOString().slice(0, 10)}`);
