@@ -1,7 +1,5 @@
 /** All tests of this folder, in one process and so on one cluster. */
 import { runTogether } from '../../support/together.ts';
-// It awaits at its top, like the modules that `runTogether` loads first.
-import '../../support/endpoints.ts';
 // Imported here, its last hook belongs to the process and not to the first file.
 import './cluster.ts';
 

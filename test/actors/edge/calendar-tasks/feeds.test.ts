@@ -1,5 +1,6 @@
 /** Subscribed calendars, from the method to the stored events. All servers are this test's own, on loopback. */
 // Tier: heavy
+// Alone: `timed-world.ts` stops its world after the first file that imports it.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type RequestListener, type Server } from 'node:http';

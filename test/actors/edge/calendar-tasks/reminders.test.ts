@@ -1,5 +1,6 @@
 /** Reminders from the write of an event to the inbox or the push service. Events are in Berlin, two hours ahead of UTC. */
 // Tier: heavy
+// Alone: `timed-world.ts` stops its world after the first file that imports it.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { saveItem } from '../../../../actors/delivery/scheduling/save.ts';
