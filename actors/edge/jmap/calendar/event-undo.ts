@@ -17,7 +17,7 @@ type Piece = Property | Component;
 /** The address of the guest whose answers count as changes. Those of others arrive at any time. */
 type Own = string | undefined;
 
-const stampNames = ['DTSTAMP', 'LAST-MODIFIED', 'SEQUENCE'];
+const stampNames = ['CREATED', 'DTSTAMP', 'LAST-MODIFIED', 'SEQUENCE'];
 const timeNames = ['DTSTART', 'DTEND', 'DURATION'];
 
 const cannotUndo = (): OperationError =>
@@ -37,7 +37,7 @@ function groupOf(piece: Piece): string {
 const groupsOf = (part: Component): Map<string, Piece[]> =>
   Map.groupBy([...part.properties, ...part.components], groupOf);
 
-/** Leaves out what scheduling writes. */
+/** Leaves out what scheduling writes, and the time stamps, which differ when a client repeats a call. */
 function meaningOf(pieces: readonly Piece[] | undefined, own: Own): string {
   const meanings = (pieces ?? []).flatMap((piece) => {
     if (!('line' in piece)) return piece.name;

@@ -149,7 +149,7 @@ void test('a weekly meeting follows the clock changes of Berlin, New York and Sy
   }
 });
 
-void test('a new event has all its fields, and creating it again adds nothing', async () => {
+void test('a new event has all its fields, and creating it again later adds nothing and can be undone', async () => {
   const ann = await person();
   const fields = {
     title: 'a; b, <i>c</i>',
@@ -166,7 +166,8 @@ void test('a new event has all its fields, and creating it again adds nothing', 
     repetition: { frequency: 'monthly', interval: 2, weekdays: [], weekOfMonth: 2, count: null, until: '2099-12-01' },
   };
   await ann.create(fields, 'once');
-  const again = await ann.create(fields, 'once');
+  const later = { ...clock, nowMs: () => clock.nowMs() + 5_000 };
+  const again = await pageOf(jmapUser({ ...services, clock: later }, ann.caller)).create(fields, 'once');
   assert.partialDeepStrictEqual(await ann.open(), { ...fields, ref: again.ref });
   assert.equal((await ann.edit(0, 'all', fields)).undo, null);
 
