@@ -13,6 +13,7 @@ import { newProperty } from '../../mail/calendar/edit.ts';
 import type { ReadItem } from '../../mail/calendar/item.ts';
 import type { ItemFacts } from '../../mail/calendar/item-facts.ts';
 import { isInbox } from '../../user-data/collection-access/home.ts';
+import { hidesAlarms, withStoredAlarms } from '../../user-data/collection-access/owners-alarms.ts';
 import { accountAt, accountOfMailbox, areColleagues, roomOf } from '../../user-data/collection-access/people.ts';
 import {
   type Change,
@@ -358,7 +359,9 @@ export async function saveItem(
     const unmet = unmetCondition(request, item);
     if (unmet !== null) return unmet;
 
-    const plan = await planSave(context, request, item, read);
+    const text = item && hidesAlarms(context, viewer, true) ? withStoredAlarms(request.text, item.text!) : request.text;
+    const isAsSent = text === request.text;
+    const plan = await planSave(context, { ...request, text }, item, isAsSent ? read : checkedItem(text, 'calendar'));
     const { changes } = plan;
     await write(context, owner, {
       viewer,
@@ -366,7 +369,7 @@ export async function saveItem(
       tasks: plan.tasks,
       ...(await roomCondition(context, request, changes)),
     });
-    return plan;
+    return isAsSent ? plan : { ...plan, saved: { ...plan.saved, etag: null } };
   });
 
   await startTasks(context, owner, tasks);

@@ -1,4 +1,4 @@
-/** Reads the items of a handle. Private events are masked here, before a filter or a search can match their text. */
+/** Reads the items of a handle. Private events are masked and alarms removed here, before a filter or a search can match their text. */
 import { parseCalendar } from '../../mail/calendar/content-lines.ts';
 import { serialise } from '../../mail/calendar/edit.ts';
 import { etagOf } from '../../mail/calendar/item.ts';
@@ -6,6 +6,7 @@ import type { TimeRange } from '../../mail/calendar/item-facts.ts';
 import { withTimesOnly } from '../../mail/calendar/privacy.ts';
 import { type Changes, type CollectionsAnswers, collectionsOf, type Item } from '../collections/protocol.ts';
 import type { Handle } from './home.ts';
+import { hidesAlarms, withoutAlarms } from './owners-alarms.ts';
 import type { Asker } from './people.ts';
 
 /** The user sees only the time of such an item, and must not change, move or delete it. */
@@ -15,55 +16,64 @@ export const isMasked = ({ masks }: Pick<Handle, 'masks'>, { facts }: Pick<Item,
 const timesOnly = (text: string): string =>
   serialise(withTimesOnly(parseCalendar(text) ?? { name: 'VCALENDAR', properties: [], components: [] }));
 
-function shown(handle: Handle, item: Item): Item {
-  if (!isMasked(handle, item)) return item;
+function reduced(item: Item, reduce: (text: string) => string): Item {
+  const text = item.text === null ? null : reduce(item.text);
+  return { ...item, text, sizeBytes: Buffer.byteLength(text ?? '') };
+}
 
-  const text = item.text === null ? null : timesOnly(item.text);
+function shown(context: Asker, handle: Handle, item: Item): Item {
+  if (item.facts.type === 'VCARD') return item;
+  if (!isMasked(handle, item))
+    return hidesAlarms(context, handle.viewer, handle.right === 'write') ? reduced(item, withoutAlarms) : item;
+
   // The stored tag is a hash of the text, so it would confirm a guess at the title.
   const etag = etagOf(JSON.stringify([item.seq, item.modifiedMs]));
-  return { ...item, text, etag, scheduleTag: null, sizeBytes: Buffer.byteLength(text ?? '') };
+  return { ...reduced(item, timesOnly), etag, scheduleTag: null };
 }
 
 /** Answers for a prefix of `names` if the texts are large. */
 export async function getItems(
-  { core, options }: Asker,
+  context: Asker,
   handle: Handle,
   names: readonly string[],
   withText: boolean,
 ): Promise<CollectionsAnswers['get']> {
+  const { core, options } = context;
   const { owner, viewer, collection } = handle;
   const items = await core.query(
     collectionsOf(owner.mailboxId),
     { kind: 'get', viewer, collection, names, withText },
     options,
   );
-  return items.map((item) => item && shown(handle, item));
+  return items.map((item) => item && shown(context, handle, item));
 }
 
 export async function listItems(
-  { core, options }: Asker,
+  context: Asker,
   handle: Handle,
   wanted: { readonly range?: TimeRange; readonly after: string | null; readonly withText: boolean },
 ): Promise<CollectionsAnswers['list']> {
+  const { core, options } = context;
   const { owner, viewer, collection } = handle;
   const page = await core.query(
     collectionsOf(owner.mailboxId),
     { ...wanted, kind: 'list', viewer, collection },
     options,
   );
-  return { ...page, items: page.items.map((item) => shown(handle, item)) };
+  return { ...page, items: page.items.map((item) => shown(context, handle, item)) };
 }
 
 export async function changesOf(
-  { core, options }: Asker,
+  context: Asker,
   handle: Handle,
   wanted: { readonly since: string | null; readonly limit?: number; readonly withText: boolean },
 ): Promise<Changes> {
+  const { core, options } = context;
   const { owner, viewer, collection } = handle;
   const page = await core.query(
     collectionsOf(owner.mailboxId),
     { ...wanted, kind: 'changes', viewer, collection },
     options,
   );
-  return { ...page, items: page.items.map((item) => shown(handle, item)) };
+  return { ...page, items: page.items.map((item) => shown(context, handle, item)) };
 }

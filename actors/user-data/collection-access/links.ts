@@ -4,7 +4,6 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { pagesOf } from '../../../runtime/base/pages.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { parseCalendar } from '../../mail/calendar/content-lines.ts';
-import { mapMembers } from '../../mail/calendar/edit.ts';
 import { ItemJoiner } from '../../mail/calendar/join.ts';
 import { type Collection, collectionsOf, type Grantee } from '../collections/protocol.ts';
 import { type Handle, ownHandle, storedHomeOf } from './home.ts';
@@ -91,12 +90,7 @@ export async function linkedTextOf(context: Asker, handle: Handle): Promise<stri
       const calendar = item.facts.type === 'VEVENT' ? parseCalendar(item.text!) : null;
       if (calendar === null) continue;
 
-      joiner.add(
-        mapMembers(calendar, (event) => ({
-          ...event,
-          components: event.components.filter(({ name }) => name !== 'VALARM'),
-        })),
-      );
+      joiner.add(calendar);
       sizeBytes += item.sizeBytes;
     }
     if (sizeBytes > linkedBytesMax) {

@@ -15,9 +15,11 @@ export interface AccessContext {
   readonly core: CoreApi;
   readonly options: AskOptions;
   readonly clock: Clock;
+  /** The page rings no alarms itself, so a writer sees and changes those of the owner there. */
+  readonly isForPage?: true;
 }
 
-export type Asker = Pick<AccessContext, 'core' | 'options'>;
+export type Asker = Pick<AccessContext, 'core' | 'options' | 'isForPage'>;
 export type User = Pick<AccountFacts, 'accountId' | 'mailboxId' | 'address' | 'displayName'>;
 
 export interface Party {

@@ -16,7 +16,15 @@ import {
   type Right,
 } from '../collections/protocol.ts';
 import { type Handle, showAgain, storedHomeOf } from './home.ts';
-import { accountById, type Asker, isSameDomain, partyAt, queriesAtOnceMax, type User } from './people.ts';
+import {
+  accountById,
+  type Asker,
+  isDirectoryOn,
+  isSameDomain,
+  partyAt,
+  queriesAtOnceMax,
+  type User,
+} from './people.ts';
 
 export type Owner = Omit<User, 'displayName'>;
 
@@ -64,9 +72,11 @@ export async function shareeAt(context: Asker, owner: Pick<Owner, 'address'>, ad
   return party && (await shareeOf(context, owner, `${party.type}:${party.id}`));
 }
 
+/** Gives no names while the directory is off, because a user can share with any address that they guess. */
 export async function sharesOf(context: Asker, owner: Owner, { grants }: Pick<Collection, 'grants'>): Promise<Share[]> {
   const sharees = await mapBounded(grants, queriesAtOnceMax, ({ grantee }) => shareeOf(context, owner, grantee));
-  return sharees.flatMap((sharee, at) => (sharee === null ? [] : { ...sharee, right: grants[at]!.right }));
+  const hidden = (await isDirectoryOn(context)) ? {} : { displayName: '' };
+  return sharees.flatMap((sharee, at) => (sharee === null ? [] : { ...grants[at]!, ...sharee, ...hidden }));
 }
 
 /** Checks no permission. The right `none` ends the share. */

@@ -13,6 +13,7 @@ import { ownAccount } from '../standard-methods.ts';
 export interface CollectionContext extends SchedulingContext {
   readonly call: Call;
   readonly user: AccountFacts;
+  readonly isForPage: true;
 }
 
 /** @param args lack `accountId`, which has been checked and is added to the result */
@@ -24,7 +25,7 @@ const generalCodes: readonly string[] = ['internal', 'credentialRevoked', 'stora
 /** Turns a refusal into a method error whose type is its code. */
 export async function runMethod(call: Call, { accountId, ...args }: Arguments, run: CollectionMethod): Promise<object> {
   const { services, options, caller } = call;
-  const context = { ...services, options, call, user: caller.facts };
+  const context = { ...services, options, call, user: caller.facts, isForPage: true } as const;
   await ownAccount(call, parseArguments(idText, accountId));
   if (!caller.scopes.some((each) => each === 'all' || each === 'dav'))
     throw new JmapError('forbidden', 'This password or token is limited to mail. Use one with the scope all.');

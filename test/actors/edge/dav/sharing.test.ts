@@ -7,6 +7,7 @@ import { storedHomeOf } from '../../../../actors/user-data/collection-access/hom
 import { createLink } from '../../../../actors/user-data/collection-access/links.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { davClient, type DavUser, type DavWorld, davWorld, prop, sampleCard, sampleEvent } from './support.ts';
+import { alarm, calendar, daily, hour, time } from '../../delivery/scheduling/meetings.ts';
 import { assertAtRest } from '../../admin/admin-world.ts';
 
 let world: DavWorld;
@@ -48,6 +49,32 @@ void test("a calendar that Apple's client shares appears in the sharee's one hom
   assert.equal((await sharedIn(bob, bob.calendars)).length, 1);
   assert.equal((await post(ann, ann.calendar, removal)).status, 200);
   assert.equal((await bob.send('GET', `${url}a.ics`)).status, 404);
+});
+
+void test("a sharee's client neither gets nor changes the owner's alarms, and only a writer's page shows them", async () => {
+  const ann = await world.addDavUser();
+  const bob = await world.addDavUser();
+  const triggersAt = async (user: DavUser, url: string) =>
+    (await user.send('GET', `${url}a.ics`)).text.match(/^TRIGGER.*/gm) ?? [];
+  await ann.put(`${ann.calendar}a.ics`, calendar('a', [hour('04T10'), daily, alarm(720)]));
+
+  for (const [access, onPage] of [
+    ['read', 0],
+    ['read-write', 1],
+  ] as const) {
+    await post(ann, ann.calendar, grant(bob.principal, access));
+    const { url, name } = (await sharedIn(bob, bob.calendars))[0]!;
+    assert.deepEqual(await triggersAt(bob, url), []);
+    assert.doesNotMatch((await bob.sync(url, '', prop('cal:calendar-data'))).text, /VALARM/);
+
+    const ref = { collectionId: name, name: 'a.ics', recurrenceId: null };
+    assert.equal((await bob.call('Event/get', { ref, timeZone: 'UTC' })).event.reminders.length, onPage);
+  }
+
+  const { url } = (await sharedIn(bob, bob.calendars))[0]!;
+  const moved = [time('RECURRENCE-ID', '05T10'), hour('05T12'), alarm(5)];
+  assert.equal(await bob.put(`${url}a.ics`, calendar('a', [hour('04T10'), daily], moved)), '');
+  assert.deepEqual(await triggersAt(ann, ann.calendar), ['TRIGGER:-PT720M', 'TRIGGER:-PT720M']);
 });
 
 void test('no filter, copy or move reveals a private event to a sharee', async () => {

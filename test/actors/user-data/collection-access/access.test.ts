@@ -13,7 +13,7 @@ import { mayBook } from '../../../../actors/user-data/collection-access/membersh
 import { searchPeople } from '../../../../actors/user-data/collection-access/organisation.ts';
 import { type AccessContext, roomOf, type User } from '../../../../actors/user-data/collection-access/people.ts';
 import { displayName, titleOf } from '../../../../actors/user-data/collection-access/properties.ts';
-import { share } from '../../../../actors/user-data/collection-access/sharing.ts';
+import { share, sharesOf } from '../../../../actors/user-data/collection-access/sharing.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import { type AdminWorld, adminWorld } from '../../admin/admin-world.ts';
 import { calendarText, eventAt, officeIn } from './office.ts';
@@ -291,7 +291,12 @@ void test("the organisation's book has the domain's people, rooms and groups, an
 });
 
 void test('unrelated customers in one domain see neither each other nor busy times', async (t) => {
-  const { context, run, ann, bob } = await officeIn(world);
+  const { context, run, ann, bob, calendarOf } = await officeIn(world);
+  await run('account set bob@ --name Hidden');
+  await share(context, await calendarOf(ann), bob.address, 'read');
+  const namesIn = async (thread: AccessContext) =>
+    (await sharesOf(thread, ann, await calendarOf(ann))).map((each) => each.displayName).join('');
+  assert.equal(await namesIn(context), 'Hidden');
   await run('set webmail.directory false');
   t.after(() => run('set webmail.directory true'));
 
@@ -299,6 +304,7 @@ void test('unrelated customers in one domain see neither each other nor busy tim
   assert.equal(await handleOf(thread, ann, organisation), null);
   assert.deepEqual(await searchPeople(thread, ann, ''), []);
   assert.equal(await busyHours(thread, ann, bob), 'unknownUser');
+  assert.equal(await namesIn(thread), '');
 });
 
 void test('Find a time leaves out only the edited occurrence, and only for its organiser', async () => {
