@@ -289,6 +289,10 @@ export class Meeting {
   }
 }
 
+/** Leaves all messages to the server. A change that it makes itself has no client to send them. */
+export const withServerAgent = (meeting: Meeting): Meeting =>
+  meeting.isEmpty ? meeting : meeting.map((part) => withoutParameters(part, 'SCHEDULE-AGENT'));
+
 /** Clients write the same rule in different ways. */
 export function repetitionOf(part: Component): { pattern: string; count: number; untilMs: number } {
   const words = propertiesOf(part, 'RRULE').flatMap(({ value }) => value.toUpperCase().split(';'));

@@ -16,7 +16,7 @@ export const attendeesMax = 500;
 /** The changed, added and excluded occurrences of one meeting. */
 export const exceptionsMax = 1_000;
 
-export type Method = 'REQUEST' | 'REPLY' | 'CANCEL';
+export type Method = 'REQUEST' | 'REPLY' | 'CANCEL' | 'COUNTER';
 
 export interface ItipMessage {
   readonly method: Method;

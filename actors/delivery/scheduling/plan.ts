@@ -1,6 +1,7 @@
 /** Decides which messages the change of a meeting causes (RFC 6638 §3.2.1, §3.2.2). Nothing here has side effects. */
 import { type Component, firstOf } from '../../mail/calendar/content-lines.ts';
 import { escaped, withoutProperties, withParameter, withProperty } from '../../mail/calendar/edit.ts';
+import type { Task } from '../../user-data/collections/protocol.ts';
 import {
   answerIn,
   asShared,
@@ -20,7 +21,7 @@ import {
   withLine,
   withSequence,
 } from './meeting.ts';
-import type { ItipMessage, MeetingChange, Method } from './message.ts';
+import type { ItipMessage, MeetingChange, Method, TaskPayload } from './message.ts';
 
 /** The news for recipients who attend the same occurrences. */
 export interface Dispatch {
@@ -178,6 +179,26 @@ function* fromAttendee(change: MeetingChange, before: Meeting, after: Meeting): 
   const direct = messageOf(change, 'REPLY', meeting.withParts(parts));
   const notices = firstOf(parts[0]!, 'RECURRENCE-ID') ? separately(change, 'REPLY', meeting, parts) : [direct];
   yield { recipients: [meeting.organiser], direct, notices, isUpdate: false };
+}
+
+/** The people whom changes concern, by whether they get a message. */
+export interface Told {
+  readonly notified: readonly string[];
+  readonly untold: readonly string[];
+}
+
+export function toldOf(tasks: readonly Task[]): Told {
+  const notified = new Set<string>();
+  const untold = new Set<string>();
+  for (const payload of tasks.map((task) => task.payload as TaskPayload)) {
+    if (payload.kind !== 'deliver') continue;
+
+    const told = payload.change.sendsNoMail ? untold : notified;
+    for (const { recipients, notices } of dispatchesOf(payload.change))
+      for (const address of notices.length > 0 ? recipients : []) told.add(address);
+  }
+
+  return { notified: [...notified], untold: [...untold].filter((each) => !notified.has(each)) };
 }
 
 /** Yields the same dispatches in the same order for each attempt. It is lazy, because each can be as large as the meeting. */

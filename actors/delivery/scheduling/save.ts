@@ -24,9 +24,17 @@ import {
   type Viewer,
 } from '../../user-data/collections/protocol.ts';
 import { withGroupMembers } from './groups.ts';
-import { addressOf, having, isServerScheduled, Meeting, mapPeople, withoutParameters } from './meeting.ts';
+import {
+  addressOf,
+  having,
+  isServerScheduled,
+  Meeting,
+  mapPeople,
+  withoutParameters,
+  withServerAgent,
+} from './meeting.ts';
 import { attendeesMax, type MeetingChange, exceptionsMax, type SchedulingContext } from './message.ts';
-import { variantsOf } from './plan.ts';
+import { type Told, toldOf, variantsOf } from './plan.ts';
 import { contradicts, reviseAsOrganiser, withAnswersOf, withMovedOccurrences, withOwnAnswers } from './revise.ts';
 import { requireFreeRoom } from './rooms.ts';
 import { startTasks } from './run-tasks.ts';
@@ -58,6 +66,10 @@ interface Target extends Place {
   readonly ifScheduleTag?: string | undefined;
   /** The address of the signed-in user. */
   readonly userAddress?: string | undefined;
+  /** Set if no calendar client makes the change, so that SCHEDULE-AGENT does not count. */
+  readonly isByServer?: true;
+  /** The calendars of colleagues and rooms still follow. */
+  readonly sendsNoMail?: boolean;
 }
 
 interface Saved {
@@ -65,6 +77,11 @@ interface Saved {
   /** Null if the stored text is not the given one (RFC 4791 §5.3.4). */
   readonly etag: string | null;
   readonly scheduleTag: string | null;
+}
+
+/** Only a change with `isByServer` lists anyone. */
+interface Reported {
+  readonly told: Told;
 }
 
 interface Revision {
@@ -225,9 +242,9 @@ async function tasksForRemoval(
     ...role,
     ...writerOf(target),
     uid: meeting.uid,
-    before: item.text,
+    before: target.isByServer ? withServerAgent(meeting).text : item.text,
     after: null,
-    sendsNoMail: isOver(context, item.facts),
+    sendsNoMail: target.sendsNoMail === true || isOver(context, item.facts),
   });
 }
 
@@ -246,6 +263,10 @@ async function revise(
 
   let stored = Meeting.of(item?.text);
   let sent = new Meeting(component);
+  if (target.isByServer) {
+    stored = withServerAgent(stored);
+    sent = withServerAgent(sent);
+  }
   if (stored.organiser !== sent.organiser) sent = await withOwnerAsOrganiser(context, target, account, sent);
   const role = await roleIn(context, account, sent);
   const wasOrganiser = stored.organiser !== '' && (await isOwnAddress(context, account, stored.organiser));
@@ -298,7 +319,7 @@ async function revise(
     before: stored.isEmpty ? null : stored.text,
     after: meeting.text,
     forced,
-    sendsNoMail,
+    sendsNoMail: sendsNoMail || target.sendsNoMail === true,
   });
   return { meeting, removals: isAnswer ? [removalOf(twin)] : [], tasks };
 }
@@ -342,10 +363,14 @@ async function planSave(
   };
 }
 
+const reportOf = (target: Target | undefined, tasks: readonly Task[]): Reported => ({
+  told: toldOf(target?.isByServer ? tasks : []),
+});
+
 export async function saveItem(
   context: SchedulingContext,
   request: Target & { readonly text: string },
-): Promise<Saved> {
+): Promise<Saved & Reported> {
   const { owner, viewer, collection } = request;
   requireNoInbox(request);
   const read = checkedItem(request.text, collection.type);
@@ -373,14 +398,14 @@ export async function saveItem(
   });
 
   await startTasks(context, owner, tasks);
-  return saved;
+  return { ...saved, ...reportOf(request, tasks) };
 }
 
 /** The organiser's removal cancels a meeting. An attendee's declines it, unless `sendsReply` is false (RFC 6638 §8.1). */
 export async function removeItem(
   context: SchedulingContext,
   request: Target & { readonly sendsReply?: boolean },
-): Promise<void> {
+): Promise<Reported> {
   const { owner, viewer, collection, name, sendsReply = true } = request;
   const stored = await untilWritten(context, `${owner} ${name}`, async () => {
     const item = await itemAt(context, request);
@@ -394,6 +419,7 @@ export async function removeItem(
   });
 
   await startTasks(context, owner, stored);
+  return reportOf(request, stored);
 }
 
 async function planEdit(context: SchedulingContext, edit: Edit): Promise<Plan> {
@@ -413,9 +439,9 @@ async function planEdit(context: SchedulingContext, edit: Edit): Promise<Plan> {
  * Applies edits within one account in one turn. They reach the participants in order, so one can take a room that an earlier one
  * releases. Call it within `untilWritten`.
  */
-export async function editItems(context: SchedulingContext, edits: readonly Edit[]): Promise<void> {
+export async function editItems(context: SchedulingContext, edits: readonly Edit[]): Promise<Reported> {
   const [first] = edits;
-  if (first === undefined) return;
+  if (first === undefined) return reportOf(first, []);
 
   const plans = await Promise.all(edits.map((edit) => planEdit(context, edit)));
   const changes = plans.flatMap((plan) => plan.changes);
@@ -426,6 +452,7 @@ export async function editItems(context: SchedulingContext, edits: readonly Edit
 
   await write(context, first.owner, { viewer, changes, tasks, ...(await roomCondition(context, first, changes)) });
   await startTasks(context, first.owner, tasks);
+  return reportOf(first, tasks);
 }
 
 /** Answers and updates look for a meeting in the accounts of its participants. */

@@ -98,6 +98,7 @@ export function wordsOf(
     REQUEST: isUpdate ? meeting.changed : meeting.invited,
     CANCEL: meeting.cancelled,
     REPLY: answerOf(event),
+    COUNTER: meeting.replied,
   }[method];
   const sentence = words[event?.scope ?? 'all'](senderName);
   if (event === undefined) return { subject: words.label, text: `${sentence}\n` };

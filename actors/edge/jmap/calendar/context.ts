@@ -56,10 +56,11 @@ export const placeOf = (
   { user }: CollectionContext,
   { owner, viewer, collection }: Handle,
   name: string,
-): Place & { readonly userAddress: string } => ({
+): Place & { readonly userAddress: string; readonly isByServer: true } => ({
   owner: owner.mailboxId,
   viewer,
   collection,
   name,
   userAddress: user.address,
+  isByServer: true,
 });
