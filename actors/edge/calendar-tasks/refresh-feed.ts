@@ -1,7 +1,7 @@
 /**
  * Makes a subscribed calendar equal to its source, and writes only what has changed. It is safe to repeat.
  *
- * A failed, empty or truncated response changes no event. Events lose their alarms and participants, so no client acts on them.
+ * A failed, unreadable or truncated response changes no event. Events lose their alarms and participants, so no client acts on them.
  */
 import { hash } from 'node:crypto';
 import { fallback, OperationError } from '../../../runtime/base/errors.ts';
@@ -101,7 +101,8 @@ async function contentOf(
       );
   }
 
-  if (content.events.size === 0) throw feedFailed('The calendar has no readable events. Any earlier ones are kept.');
+  if (content.events.size === 0 && content.unreadable > 0)
+    throw feedFailed('The calendar has no readable events. Any earlier ones are kept.');
   return content;
 }
 

@@ -10,7 +10,8 @@ const fields = fieldsByKey({
   family: 'Last Name, Family Name, Surname, Nachname, Nom',
   given: 'First Name, Given Name, Vorname, Prénom',
   middle: 'Middle Name, Additional Name, Weitere Vornamen, Deuxième prénom',
-  prefix: 'Title, Name Prefix, Anrede, Titre',
+  prefix: 'Name Prefix, Anrede',
+  prefixOrJob: 'Title, Titre',
   suffix: 'Suffix, Name Suffix, Suffixe',
   NICKNAME: 'Nickname, Spitzname, Surnom',
   'X-PHONETIC-FIRST-NAME': 'Phonetic First Name, Given Name Yomi, Given Yomi',
@@ -111,6 +112,27 @@ const valuesOf = (cell: string): string[] => cell.split(':::').map((each) => eac
 const lineOf = (start: string, value: string): string =>
   `${start}:${/^(?:item\d+\.)?(?:URL|PHOTO|TEL)/.test(start) ? value.replaceAll('\n', ' ') : escaped(value)}`;
 
+/** A cell can list several addresses, with any separator. */
+function emailsIn(cell: string): string[] {
+  const found = cell.split(/[\s<>(),;:|]+/).filter((word) => word.includes('@'));
+  return found.length > 1 ? found : [cell];
+}
+
+const honorific = /^(?:m[rsx]|mrs|miss|dr|prof|rev|sir|dame|lord|lady|herr|frau|m|mme|mlle|monsieur|madame|sra?)$|\.$/i;
+
+/** "Title" is a form of address in Outlook, which has another column for the job. In other tables, it is the job. */
+function withTitles(rows: readonly Row[]): { rows: Row[]; hasJobs: boolean } {
+  const hasJobColumn = rows.some((row) => cellOf(row, 'TITLE') !== '');
+  const isJob = (value: string): boolean => !hasJobColumn && value !== '' && !honorific.test(value);
+  const decided = rows.map((row) => ({
+    ...row,
+    cells: row.cells.map((cell) =>
+      cell.field === 'prefixOrJob' ? { ...cell, field: isJob(cell.value) ? 'TITLE' : 'prefix' } : cell,
+    ),
+  }));
+  return { rows: decided, hasJobs: rows.some((row) => isJob(cellOf(row, 'prefixOrJob'))) };
+}
+
 function groupedLines({ cells }: Row): string[] {
   const groups = new Map<string, Map<string, string>>();
   for (const { field = '', value } of cells) {
@@ -131,6 +153,7 @@ function groupedLines({ cells }: Row): string[] {
     const columns = (kind === 'address' ? Object.keys(addressHeaders) : ['value']).map((part) =>
       valuesOf(parts.get(part) ?? ''),
     );
+    if (kind === 'email') columns[0] = columns[0]!.flatMap(emailsIn);
     if (kind === 'address' && !columns.flat().some(Boolean)) columns[2] = valuesOf(parts.get('formatted') ?? '');
 
     for (let at = 0; columns.some((values) => at < values.length); at++) {
@@ -189,7 +212,8 @@ function cardOf(row: Row, dateOf: (text: string) => number | null): { lines: str
       const address = /\(([^\s()@]+@[^\s()@]+)\)$/.exec(shown?.value ?? '')?.[1];
       if (address === undefined) misfits.push(`${header}: ${value}`);
       else lines.push(lineOf(field, address));
-    } else if (/^[A-Z]/.test(field)) lines.push(lineOf(field, value));
+    } else if (field.startsWith('EMAIL')) lines.push(...emailsIn(value).map((each) => lineOf(field, each)));
+    else if (/^[A-Z]/.test(field)) lines.push(lineOf(field, value));
   }
 
   const note = [...notes, ...misfits].join('\n');
@@ -197,9 +221,18 @@ function cardOf(row: Row, dateOf: (text: string) => number | null): { lines: str
 }
 
 export function* contactRows(text: string, options: ReadOptions, uids: Uids): Generator<Entry> {
-  const rows = readRows(text, fieldOf, /^(?:FN|given|family|EMAIL|email)/);
-  if (rows === null)
+  const table = readRows(text, fieldOf, /^(?:FN|given|family|EMAIL|email)/);
+  if (table === null)
     throw unreadable('The file is neither vCard nor CSV with a header such as "First Name,Last Name,E-mail Address".');
+
+  const { rows, hasJobs } = withTitles(table);
+  if (hasJobs)
+    yield {
+      kind: 'note',
+      ...entireFile,
+      problem:
+        'The column "Title" is read as the job, except for values such as "Dr.". Name it "Name Prefix" if that is wrong.',
+    };
 
   const cells = rows.flatMap((row) => row.cells).filter(({ value }) => !unset.test(value));
   const dateOf = dateReader(

@@ -21,6 +21,8 @@ import { escaped } from '../edit.ts';
 import { contentHash, type Entry, type FileText, tooLarge, truncated, type Uids } from './entries.ts';
 
 const encodings = /^(?:QUOTED-PRINTABLE|BASE64|B|[78]BIT)$/i;
+/** A larger card is refused without looking for its photo. */
+const cardBytesMax = 32 * calendarBytesMax;
 const withoutEscapes = /^(?:TEL|EMAIL|URL|UID|PHOTO|LOGO|SOUND|KEY|BDAY|REV|TZ|FBURL)$/;
 
 /** Also joins the soft line breaks of quoted-printable, and base64 or notes that go on without an indent. */
@@ -145,7 +147,19 @@ export function* cardEntries(lines: readonly string[], line: number, share: numb
 
   const first = cardOf(added);
   const rest: Property[] = card.properties.filter(({ name }) => firstOf(first, name) === undefined);
-  const text = writeLines(linesOf({ ...card, properties: [...first.properties, ...rest] }));
+  const written = (kept: Property[]): string =>
+    writeLines(linesOf({ ...card, properties: [...first.properties, ...kept] }));
+  const fits = (text: string): boolean => Buffer.byteLength(text) <= calendarBytesMax;
+
+  let text = written(rest);
+  if (!fits(text)) {
+    text = written(rest.filter(({ name }) => !/^(?:PHOTO|LOGO|SOUND|X-MS-CARDPICTURE)$/.test(name)));
+    if (!fits(text)) {
+      yield { kind: 'refused', line, title, problem: tooLarge };
+      return;
+    }
+    yield { kind: 'note', line, title, problem: 'The photo is left out. With it, the contact has more than 1 MiB.' };
+  }
   yield { kind: 'item', line, title, text, share };
 }
 
@@ -153,8 +167,9 @@ export function* vcardEntries(file: FileText, uids: Uids): Generator<Entry> {
   for (const { name, raw, line, share, isComplete } of file.blocks()) {
     if (name !== 'VCARD') continue;
 
-    const lines = cardLines(file, raw.slice(0, calendarBytesMax));
-    if (isComplete && raw.length <= calendarBytesMax) yield* cardEntries(lines, line, share, uids);
+    const isReadable = isComplete && raw.length <= cardBytesMax;
+    const lines = cardLines(file, isReadable ? raw : raw.slice(0, calendarBytesMax));
+    if (isReadable) yield* cardEntries(lines, line, share, uids);
     else
       yield { kind: 'refused', line, title: displayNameOf(cardOf(lines)), problem: isComplete ? tooLarge : truncated };
   }

@@ -128,7 +128,7 @@ void test('a failed fetch keeps the events and shows its cause', async () => {
     [{ status: 500 }, /status 500/],
     [{ body: '<html>Sign in</html>' }, /complete calendar/],
     [{ body: fileOf([hour('03T10')]).replace('END:VCALENDAR', '') }, /complete calendar/],
-    [{ body: fileOf() }, /no readable events/],
+    [{ body: fileOf(['DTSTART:soon']) }, /no readable events/],
     [{ body: large }, /larger than 10 MiB/],
     [{ body: gzipSync(large), headers: { 'content-encoding': 'gzip' } }, /larger than 10 MiB/],
     [redirect('/again'), /more than 5 times/],
@@ -143,6 +143,13 @@ void test('a failed fetch keeps the events and shows its cause', async () => {
     assert.ok(requests.every(({ host }) => host!.startsWith('outside.test')));
   }
   assert.equal((await user.refreshed({ body: fileOf(match) })).feed.error, null);
+});
+
+void test('a calendar that becomes empty loses its last event, and shows no error', async () => {
+  const user = await subscriber(plain);
+  await user.refreshed({ body: fileOf(match) });
+  assert.equal((await user.refreshed({ body: fileOf() })).feed.error, null);
+  assert.equal(user.text(), '');
 });
 
 void test('a password goes only to its own server, and a redirect keeps the encryption', async () => {

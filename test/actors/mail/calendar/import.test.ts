@@ -179,6 +179,37 @@ void test("Outlook's contacts are read with semicolons, a code page and Exchange
   assert.deepEqual(exchange.lines('EMAIL|NOTE'), ['EMAIL;TYPE=INTERNET:lee@x.example']);
 });
 
+void test('a contact that is too large loses only its photo', async () => {
+  const photo = Buffer.alloc(900_000, 'photo').toString('base64');
+  const { lines, remarks } = await contacts(
+    card('3.0', 'FN:Bob', `PHOTO;ENCODING=b:${photo}`, 'TEL:1') +
+      card('2.1', 'FN:Kim', `PHOTO;BASE64:${photo.replace(/.{72}/g, '$&\r\n')}`, '', 'TEL:2') +
+      // This one is too large only once it is folded.
+      card('4.0', 'FN:Lee', `PHOTO:data:image/png;base64,${photo.slice(0, 1_040_000)}`, 'TEL:3') +
+      card('3.0', 'FN:Max', `NOTE:${photo}`),
+  );
+  assert.deepEqual(lines('FN|PHOTO|TEL'), ['FN:Bob TEL:1', 'FN:Kim TEL:2', 'FN:Lee TEL:3']);
+  assert.match(remarks, /^(?:note \d+ The photo is left out.*\n){3}refused \d+ .*1 MiB/);
+});
+
+void test('"Title" is the job, unless it is a form of address or the job has its own column', async () => {
+  const { lines, remarks } = await contacts('First Name,Last Name,Title\nJane,Doe,Head of Sales\nJo,Roe,Dr.');
+  assert.deepEqual(lines('FN|TITLE'), ['FN:Jane Doe TITLE:Head of Sales', 'FN:Dr. Jo Roe']);
+  assert.match(remarks, /"Title" is read as the job/);
+
+  const outlook = await contacts('Title,Last Name,Job Title\nCaptain,Doe,\nMs,Roe,Pilot');
+  assert.deepEqual(outlook.lines('FN|TITLE'), ['FN:Captain Doe', 'FN:Ms Roe TITLE:Pilot']);
+  assert.equal(outlook.remarks, '');
+});
+
+void test('each address in a cell gets its own line', async () => {
+  for (const header of ['Email 2', 'E-mail 1 - Value'])
+    for (const cell of ['a@x.example; b@x.example', 'a@x.example\nb@x.example', 'A <a@x.example>, B <b@x.example>'])
+      assert.deepEqual((await contacts(`Name,${header}\nBob,"${cell}"`)).lines('EMAIL'), [
+        'EMAIL:a@x.example EMAIL:b@x.example',
+      ]);
+});
+
 void test('a calendar table gives times, days, reminders and privacy', async () => {
   const file = [
     'Subject,Start Date,Start Time,End Date,End Time,All day event,Private,Reminder on/off,Reminder Time',
