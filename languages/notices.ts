@@ -313,6 +313,25 @@ export const notices = {
     tellOthers: 'Please tell the other participants yourself.',
   },
 
+  /** The sentences of a room's answer. */
+  room: {
+    taken: 'The room is already booked at that time.',
+    takenOn: (days: string): string => `The room is already booked on ${days}.`,
+    takenOnMany: (count: number, days: string): string =>
+      `The room is already booked on ${count} days, first on ${days}.`,
+    otherDatesBooked: 'You have it on the other dates.',
+    datesBooked: (count: number, lastDay: string): string =>
+      `You have it on ${counted(count, { one: '# date', other: '# dates' })}, until ${lastDay}.`,
+    freeDatesHint:
+      'To get it on the other dates, open the meeting in the web calendar and choose "Book the free dates".',
+    tooManyDates: 'The series has too many occurrences.',
+    notAllowed: 'You are not allowed to book this room.',
+    onlyEvents: 'A room can only be booked for an event.',
+    noSeries: 'The room cannot be booked for a series.',
+    tooLong: (minutes: number): string => `The room can be booked for at most ${minutes} minutes.`,
+    tooFarAhead: (days: number): string => `The room can be booked at most ${days} days ahead.`,
+  },
+
   join: {
     subject: (list: string): string => `Confirm that you want to join ${list}`,
     openLink: (list: string, days: number): string =>

@@ -70,6 +70,7 @@ export const calendar: Pages = {
       more: (count) => `ابحث لعرض بقية القاعات (${number(count)}).`,
       answers: { accepted: 'تم الحجز', tentative: 'لم يتأكد بعد', declined: 'لم يتم الحجز', none: 'لم يتأكد بعد' },
       taken: (names) => `سبق حجز ${names} في هذا الوقت. اختر وقتًا آخر أو قاعة أخرى.`,
+      bookFreeDates: 'حجز المواعيد المتاحة',
       declinedTitle: 'لم يتم حجز القاعة',
       declined: (names) => `تعذّر حجز ${names}.`,
       why: (title) => `تم حفظ «${title}» دون الحجز. السبب مذكور في رسالة إلى المنظّم.`,

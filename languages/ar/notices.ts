@@ -230,6 +230,21 @@ export const notices: Translation<NoticeWords> = {
     abandonedUntitled: 'حاول الخادم طوال خمسة أيام إرسال تعديلك على أحد الاجتماعات.',
     tellOthers: 'يُرجى إبلاغ المشاركين الآخرين بنفسك.',
   },
+  room: {
+    taken: 'القاعة محجوزة في هذا الوقت.',
+    takenOn: (days) => `القاعة محجوزة في هذه التواريخ: ${days}.`,
+    takenOnMany: (count, days) => `عدد الأيام التي سبق حجز القاعة فيها: ${count}، وأولها: ${days}.`,
+    otherDatesBooked: 'تم حجزها لك في بقية المواعيد.',
+    datesBooked: (count, lastDay) => `عدد المواعيد المحجوزة لك: ${count}، حتى ${lastDay}.`,
+    freeDatesHint: 'لحجزها في بقية المواعيد، افتح الاجتماع في تقويم الويب واختر «حجز المواعيد المتاحة».',
+    tooManyDates: 'عدد مواعيد السلسلة كبير جدًا.',
+    notAllowed: 'لا يُسمح لك بحجز هذه القاعة.',
+    onlyEvents: 'لا يمكن حجز القاعة إلا لحدث.',
+    noSeries: 'لا يمكن حجز القاعة لسلسلة.',
+    tooLong: (minutes) => `أقصى مدة لحجز القاعة بالدقائق: ${minutes}.`,
+    tooFarAhead: (days) => `أقصى مدة لحجز القاعة مسبقًا بالأيام: ${days}.`,
+  },
+
   join: {
     subject: (list) => `أكّد رغبتك في الانضمام إلى ${list}`,
     openLink: (list, count) => `للانضمام إلى القائمة البريدية ${list}، افتح هذا الرابط خلال ${days(count)}:`,

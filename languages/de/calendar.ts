@@ -71,6 +71,7 @@ export const calendar: Pages = {
         none: 'Noch unbestätigt',
       },
       taken: (names) => `Zu dieser Zeit bereits belegt: ${names}. Wählen Sie eine andere Zeit oder einen anderen Raum.`,
+      bookFreeDates: 'Freie Termine buchen',
       declinedTitle: 'Der Raum ist nicht gebucht',
       declined: (names) => `Die Buchung von ${names} war nicht möglich.`,
       why: (title) =>

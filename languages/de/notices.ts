@@ -279,6 +279,22 @@ export const notices: Translation<NoticeWords> = {
     tellOthers: 'Bitte informieren Sie die anderen Teilnehmer selbst.',
   },
 
+  room: {
+    taken: 'Der Raum ist zu dieser Zeit bereits belegt.',
+    takenOn: (days) => `Der Raum ist an diesen Tagen bereits belegt: ${days}.`,
+    takenOnMany: (count, days) => `Der Raum ist an ${count} Tagen bereits belegt, zuerst am ${days}.`,
+    otherDatesBooked: 'An den übrigen Terminen ist er für Sie gebucht.',
+    datesBooked: (count, lastDay) => `Für Sie gebuchte Termine: ${count}, bis ${lastDay}.`,
+    freeDatesHint:
+      'Um ihn an den übrigen Terminen zu erhalten, öffnen Sie die Besprechung im Webkalender und wählen Sie „Freie Termine buchen“.',
+    tooManyDates: 'Die Serie hat zu viele Termine.',
+    notAllowed: 'Sie dürfen diesen Raum nicht buchen.',
+    onlyEvents: 'Ein Raum kann nur für einen Termin gebucht werden.',
+    noSeries: 'Der Raum kann nicht für eine Serie gebucht werden.',
+    tooLong: (minutes) => `Der Raum kann für höchstens ${minutes} Minuten gebucht werden.`,
+    tooFarAhead: (days) => `Der Raum kann höchstens ${days} Tage im Voraus gebucht werden.`,
+  },
+
   join: {
     subject: (list) => `Bestätigen Sie Ihren Beitritt zu ${list}`,
     openLink: (list, days) => `Öffnen Sie diesen Link ${within(days)}, um der Mailingliste ${list} beizutreten:`,

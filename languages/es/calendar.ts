@@ -53,6 +53,7 @@ export const calendar: Pages = {
       more: (count) => `Busca para ver ${counted(count, { one: '# sala', other: '# salas' })} más.`,
       answers: { accepted: 'Reservada', tentative: 'Sin confirmar', declined: 'No reservada', none: 'Sin confirmar' },
       taken: (names) => `Sin disponibilidad a esta hora: ${names}. Elige otra hora u otra sala.`,
+      bookFreeDates: 'Reservar las fechas libres',
       declinedTitle: 'La sala no está reservada',
       declined: (names) => `No se pudo reservar ${names}.`,
       why: (title) => `“${title}” se guardó sin la reserva. El motivo se indica en un mensaje al organizador.`,

@@ -291,6 +291,22 @@ export const notices: Translation<NoticeWords> = {
     abandonedUntitled: 'El servidor intentó durante cinco días enviar tu cambio en una reunión.',
     tellOthers: 'Avisa tú a los demás participantes.',
   },
+  room: {
+    taken: 'La sala ya está reservada a esa hora.',
+    takenOn: (days) => `La sala ya está reservada en estas fechas: ${days}.`,
+    takenOnMany: (count, days) => `La sala ya está reservada ${count} días. Los primeros son: ${days}.`,
+    otherDatesBooked: 'La tienes reservada en las demás fechas.',
+    datesBooked: (count, lastDay) => `Fechas reservadas para ti: ${count}, hasta el ${lastDay}.`,
+    freeDatesHint:
+      'Para tenerla en las demás fechas, abre la reunión en el calendario web y elige “Reservar las fechas libres”.',
+    tooManyDates: 'La serie tiene demasiadas repeticiones.',
+    notAllowed: 'No tienes permiso para reservar esta sala.',
+    onlyEvents: 'Una sala solo se puede reservar para un evento.',
+    noSeries: 'La sala no se puede reservar para una serie.',
+    tooLong: (minutes) => `La sala se puede reservar ${minutes} minutos como máximo.`,
+    tooFarAhead: (days) => `La sala se puede reservar con ${days} días de antelación como máximo.`,
+  },
+
   join: {
     subject: (list) => `Confirma que quieres unirte a ${list}`,
     openLink: (list, days) =>

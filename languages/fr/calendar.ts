@@ -69,6 +69,7 @@ export const calendar: Pages = {
         none: 'Pas encore confirmée',
       },
       taken: (names) => `Ce créneau est déjà pris pour ${names}. Changez d’horaire ou de salle.`,
+      bookFreeDates: 'Réserver les dates libres',
       declinedTitle: 'La salle n’est pas réservée',
       declined: (names) => `Impossible de réserver ${names}.`,
       why: (title) =>

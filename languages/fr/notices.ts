@@ -304,6 +304,22 @@ export const notices: Translation<NoticeWords> = {
     tellOthers: 'Veuillez prévenir vous-même les autres participants.',
   },
 
+  room: {
+    taken: 'La salle est déjà réservée sur ce créneau.',
+    takenOn: (days) => `La salle est déjà réservée à ces dates\u00a0: ${days}.`,
+    takenOnMany: (count, days) => `La salle est déjà réservée ${count} jours, à commencer par ${days}.`,
+    otherDatesBooked: 'Elle vous est réservée aux autres dates.',
+    datesBooked: (count, lastDay) => `Dates qui vous sont réservées\u00a0: ${count}, jusqu’au ${lastDay}.`,
+    freeDatesHint:
+      'Pour l’obtenir aux autres dates, ouvrez la réunion dans l’agenda web et choisissez «\u00a0Réserver les dates libres\u00a0».',
+    tooManyDates: 'La série compte trop d’occurrences.',
+    notAllowed: 'Vous n’avez pas le droit de réserver cette salle.',
+    onlyEvents: 'Une salle ne peut être réservée que pour un événement.',
+    noSeries: 'La salle ne peut pas être réservée pour une série.',
+    tooLong: (minutes) => `La salle peut être réservée ${minutes} minutes au plus.`,
+    tooFarAhead: (days) => `La salle peut être réservée au plus ${days} jours à l’avance.`,
+  },
+
   join: {
     subject: (list) => `Confirmez votre abonnement à ${list}`,
     openLink: (list, days) =>

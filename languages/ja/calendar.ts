@@ -53,6 +53,7 @@ export const calendar: Pages = {
       more: (count) => `他の${number(count)}室は検索すると表示されます。`,
       answers: { accepted: '予約済み', tentative: '未確定', declined: '予約不成立', none: '未確定' },
       taken: (names) => `この時間は${names}が空いていません。別の時間か会議室を選択してください。`,
+      bookFreeDates: '空いている日程を予約',
       declinedTitle: '会議室は予約されていません',
       declined: (names) => `${names}を予約できませんでした。`,
       why: (title) => `「${title}」は予約なしで保存されました。理由は主催者宛てのメールに記載されています。`,

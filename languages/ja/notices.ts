@@ -234,6 +234,22 @@ export const notices: Translation<NoticeWords> = {
     abandonedUntitled: 'サーバーは5日間、会議の変更の送信を試みました。',
     tellOthers: '他の参加者には直接連絡してください。',
   },
+  room: {
+    taken: 'この時間の会議室はすでに予約されています。',
+    takenOn: (days) => `会議室は次の日にすでに予約されています：${days}。`,
+    takenOnMany: (count, days) => `会議室は${count}日分がすでに予約されています。最初の日程：${days}。`,
+    otherDatesBooked: 'その他の日程は予約できました。',
+    datesBooked: (count, lastDay) => `${lastDay}までの${count}回分は予約できています。`,
+    freeDatesHint:
+      'その他の日程を予約するには、ウェブのカレンダーで会議を開き、「空いている日程を予約」を選択してください。',
+    tooManyDates: '繰り返しの回数が多すぎます。',
+    notAllowed: 'この会議室を予約する権限がありません。',
+    onlyEvents: '会議室は予定に対してのみ予約できます。',
+    noSeries: 'この会議室は繰り返しの予定には予約できません。',
+    tooLong: (minutes) => `この会議室を予約できるのは最長${minutes}分です。`,
+    tooFarAhead: (days) => `この会議室を予約できるのは${days}日先までです。`,
+  },
+
   join: {
     subject: (list) => `${list} への参加の確認`,
     openLink: (list, days) =>

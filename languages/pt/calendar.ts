@@ -53,6 +53,7 @@ export const calendar: Pages = {
       more: (count) => `Pesquise para ver mais ${counted(count, { one: '# sala', other: '# salas' })}.`,
       answers: { accepted: 'Reservada', tentative: 'A confirmar', declined: 'Não reservada', none: 'A confirmar' },
       taken: (names) => `Sem disponibilidade neste horário: ${names}. Escolha outro horário ou outra sala.`,
+      bookFreeDates: 'Reservar as datas livres',
       declinedTitle: 'A sala não está reservada',
       declined: (names) => `Não foi possível reservar ${names}.`,
       why: (title) => `O evento “${title}” foi salvo sem a reserva. Uma mensagem ao organizador informa o motivo.`,

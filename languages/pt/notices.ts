@@ -291,6 +291,21 @@ export const notices: Translation<NoticeWords> = {
     abandonedUntitled: 'O servidor tentou por cinco dias enviar sua alteração em uma reunião.',
     tellOthers: 'Avise diretamente os outros participantes.',
   },
+  room: {
+    taken: 'A sala já está reservada nesse horário.',
+    takenOn: (days) => `A sala já está reservada nestas datas: ${days}.`,
+    takenOnMany: (count, days) => `A sala já está reservada em ${count} dias. Os primeiros são: ${days}.`,
+    otherDatesBooked: 'Ela está reservada para você nas outras datas.',
+    datesBooked: (count, lastDay) => `Datas reservadas para você: ${count}, até ${lastDay}.`,
+    freeDatesHint: 'Para tê-la nas outras datas, abra a reunião na agenda web e escolha “Reservar as datas livres”.',
+    tooManyDates: 'A série tem ocorrências demais.',
+    notAllowed: 'Você não tem permissão para reservar esta sala.',
+    onlyEvents: 'Uma sala só pode ser reservada para um evento.',
+    noSeries: 'A sala não pode ser reservada para uma série.',
+    tooLong: (minutes) => `A sala pode ser reservada por no máximo ${minutes} minutos.`,
+    tooFarAhead: (days) => `A sala pode ser reservada com no máximo ${days} dias de antecedência.`,
+  },
+
   join: {
     subject: (list) => `Confirme que você quer participar de ${list}`,
     openLink: (list, days) =>

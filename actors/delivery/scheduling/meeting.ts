@@ -97,7 +97,7 @@ export function withoutParameters(part: Component, ...names: string[]): Componen
 
 /** Each participant has their own values for these, as for alarms. */
 const isPersonal = ({ name }: Property): boolean =>
-  /^(?:CATEGORIES$|COLOR$|X-MOZ-|X-APPLE-TRAVEL-|X-EVOLUTION-)/.test(name);
+  /^(?:CATEGORIES$|COLOR$|X-MOZ-|X-APPLE-TRAVEL-|X-EVOLUTION-|X-MICROSOFT-CDO-BUSYSTATUS$)/.test(name);
 
 /** Replaces the alarms and the personal lines by those of `own`. */
 export function withPersonal(part: Component, own: Component | undefined): Component {

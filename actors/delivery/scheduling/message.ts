@@ -57,6 +57,8 @@ export interface MeetingChange extends WithTlsRequest {
   readonly formerOrganiser?: string;
   /** The account from which an operator has handed it over. Its colleagues have the copies. */
   readonly formerOwner?: Pick<AccountFacts, 'accountId' | 'address'>;
+  /** The address of an assistant who gets the message of a reply too. */
+  readonly copiedTo?: string;
   /** The COMMENT of a reply. */
   readonly comment?: string;
   readonly sendsNoMail?: boolean;

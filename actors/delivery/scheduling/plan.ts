@@ -178,7 +178,12 @@ function* fromAttendee(change: MeetingChange, before: Meeting, after: Meeting): 
 
   const direct = messageOf(change, 'REPLY', meeting.withParts(parts));
   const notices = firstOf(parts[0]!, 'RECURRENCE-ID') ? separately(change, 'REPLY', meeting, parts) : [direct];
-  yield { recipients: [meeting.organiser], direct, notices, isUpdate: false };
+  yield {
+    recipients: [meeting.organiser, ...(change.copiedTo ? [change.copiedTo] : [])],
+    direct,
+    notices,
+    isUpdate: false,
+  };
 }
 
 /** The people whom changes concern, by whether they get a message. */

@@ -10,7 +10,7 @@ import { collectionsOf, type Memo } from '../../user-data/collections/protocol.t
 import { applyMessage, type Version } from './apply.ts';
 import { answerIn, isCancelled, Meeting, unanswered } from './meeting.ts';
 import { digestOf, type ItipMessage, exceptionsMax, type SchedulingContext, taskOf } from './message.ts';
-import { decideBooking } from './rooms.ts';
+import { decideBooking, takesFreeDates } from './rooms.ts';
 import {
   attendingAddress,
   type Copy,
@@ -33,6 +33,8 @@ interface Delivery extends WithTlsRequest {
   /** As in `Arrival`. */
   readonly isDirect: boolean;
   readonly formerOrganiser?: string | undefined;
+  /** As in `MeetingChange`. */
+  readonly sentBy?: string | undefined;
   readonly mayCreate: boolean;
   /** True for a change that needs no attention, and so no item in the inbox. */
   readonly isQuiet: boolean;
@@ -121,13 +123,14 @@ function forPerson(
 }
 
 async function forRoom(context: SchedulingContext, room: Room, step: Step): Promise<Write> {
-  const { account, message, isQuiet, isDirect, own, copy, sent, next } = step;
+  const { account, message, isQuiet, isDirect, sentBy, own, copy, sent, next } = step;
   const removal = copy ? [removalOf(copy)] : [];
   if ([...next.parts.values()].every(isCancelled)) return { changes: removal };
   if (message.method === 'CANCEL') return { changes: [putOf(copy, next, false)] };
 
   const booker = await accountAt(context, message.sender);
-  if (booker === null || (copy === undefined && isQuiet && hasDeclined(next, own))) return {};
+  const staysDeclined = copy === undefined && isQuiet && hasDeclined(next, own) && !takesFreeDates(next.at(null), own);
+  if (booker === null || staysDeclined) return {};
   if (copy === undefined && !isSameDomain(booker, account) && room.bookers === null) return {};
 
   const stored = copy?.meeting ?? Meeting.of(null);
@@ -135,19 +138,24 @@ async function forRoom(context: SchedulingContext, room: Room, step: Step): Prom
     account,
     room,
     booker,
+    sentBy,
     own,
     stored,
     wanted: next,
     replaced: removal,
   });
   // A client that books by mail may keep its calendar elsewhere.
-  const note = reason === undefined ? { sendsNoMail: isDirect } : { comment: reason };
+  const note =
+    reason === undefined ? { sendsNoMail: isDirect } : { comment: reason, ...(sentBy && { copiedTo: sentBy }) };
+  // The organiser's copy would take a new answer for the series as one for its single dates too.
+  const hasNewAnswer = answerIn(sent.at(null), own) !== answerIn(answers.at(null), own);
   const tasks = tasksFor(context, {
     uid: next.uid,
     role: 'attendee',
     sender: own,
     before: sent.text,
     after: answers.text,
+    forced: hasNewAnswer ? [next.organiser] : [],
     ...note,
     // The answer quotes the booking.
     ...tlsRequestOf(step),

@@ -30,6 +30,7 @@ import { digestOf, type MeetingChange, type SchedulingContext, type TaskPayload,
 import { type Dispatch, dispatchesOf } from './plan.ts';
 import { receive } from './receive.ts';
 import { withAnswersOf } from './revise.ts';
+import { askRoomAgain } from './room-requests.ts';
 import { attendingAddress, copyOf, isOwnAddress, putOf, untilWritten, write } from './stored.ts';
 import { textOf } from '../../mail/calendar/content-lines.ts';
 import type { Phrases } from '../../base/notice-language.ts';
@@ -126,11 +127,14 @@ async function deliverTo(
     message: direct,
     isDirect: true,
     formerOrganiser: change.formerOrganiser,
+    sentBy: change.sentBy,
     mayCreate: notices.some(({ method }) => method === 'REQUEST'),
     isQuiet: notices.length === 0,
   }).catch(refusalIn(run));
   if (received === null) return { address, status: 'failed', needsMail: true };
 
+  const requests = received.isRoom ? await askRoomAgain(context, account, change, address).catch(refusalIn(run)) : null;
+  caused.push(...(requests ?? []).map(({ queue }) => ({ owner: account.mailboxId, queue })));
   caused.push(...received.queues.map((queue) => ({ owner: colleague.mailboxId, queue })));
   return { address, status: received.isAuthorised ? 'delivered' : 'notAuthorised', needsMail: !received.isRoom };
 }

@@ -36,6 +36,7 @@ import {
 import { attendeesMax, type MeetingChange, exceptionsMax, type SchedulingContext } from './message.ts';
 import { type Told, toldOf, variantsOf } from './plan.ts';
 import { contradicts, reviseAsOrganiser, withAnswersOf, withMovedOccurrences, withOwnAnswers } from './revise.ts';
+import { withRoomsMarked } from './room-requests.ts';
 import { requireFreeRoom } from './rooms.ts';
 import { startTasks } from './run-tasks.ts';
 import {
@@ -298,7 +299,12 @@ async function revise(
     checkMeeting(sent);
     const own = sent.attendees.has(role.sender) ? role.sender : await attendingAddress(context, account, sent);
     if (!sendsNoMail || !stored.isEmpty)
-      meeting = reviseAsOrganiser(stored, await withGroupMembers(context, account, stored, sent), keepsAnswers, own);
+      meeting = reviseAsOrganiser(
+        stored,
+        await withGroupMembers(context, account, stored, await withRoomsMarked(context, account, sent)),
+        keepsAnswers,
+        own,
+      );
   } else if (isAnswer) {
     // Thunderbird answers from the message before it has synced, under a name of its own. The copy takes that name.
     meeting = withOwnAnswers(stored, sent, role.sender);

@@ -13,7 +13,7 @@ import {
 import type { TimeRange } from '../../mail/calendar/item-facts.ts';
 import { instantOf } from '../../mail/calendar/occurrences.ts';
 import { Series } from '../../mail/calendar/series.ts';
-import { busyTimesIn, freeBusyOf } from '../../user-data/collection-access/free-busy.ts';
+import { busyTimesIn, freeBusyOf, zoneOfUser } from '../../user-data/collection-access/free-busy.ts';
 import { rangeIn } from './item-queries.ts';
 import { DavError, type DavRequest, davLimits, type Reply } from './request.ts';
 import type { ResourceOf } from './resources.ts';
@@ -34,7 +34,7 @@ const requestStatuses = {
 } as const;
 
 export async function freeBusyQuery(
-  { context }: DavRequest,
+  { context, user }: DavRequest,
   { handle }: ResourceOf<'collection'>,
   report: Element,
 ): Promise<Reply> {
@@ -43,7 +43,8 @@ export async function freeBusyQuery(
     throw new DavError(400, 'The report needs a time range with a start and an end.');
 
   const nowMs = context.clock.nowMs();
-  const body = freeBusyText(await busyTimesIn(context, handle, range), range, {
+  const view = { floatingZone: await zoneOfUser(context, user) };
+  const body = freeBusyText(await busyTimesIn(context, handle, range, view), range, {
     uid: timeOrderedId(nowMs, context.random),
     nowMs,
   });
@@ -82,11 +83,12 @@ function questionOf(body: Uint8Array): Question {
 export async function postToOutbox(request: DavRequest): Promise<Reply> {
   const { context, user } = request;
   const { uid, range, organiser, attendees } = await request.compute(() => questionOf(request.body));
+  const view = { floatingZone: await zoneOfUser(context, user) };
 
   async function* body(): AsyncGenerator<string> {
     yield documentStart('cal:schedule-response');
     for (const attendee of attendees) {
-      const answer = await freeBusyOf(context, user, attendee.value, range);
+      const answer = await freeBusyOf(context, user, attendee.value, range, view);
       const head = { uid, nowMs: context.clock.nowMs(), people: [organiser, attendee] };
       const parts = [
         element('cal:recipient', href(attendee.value)),

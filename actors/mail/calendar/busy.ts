@@ -1,8 +1,11 @@
-/** The time that events block (RFC 4791 §7.10), and its text as a VFREEBUSY (RFC 5545 §3.6.4). */
+/**
+ * The time that events block (RFC 4791 §7.10), and its text as a VFREEBUSY (RFC 5545 §3.6.4). Free/busy answers, secret links and
+ * rooms all decide here.
+ */
 import { type Component, type Property, parameterOf, propertiesOf, textOf, writeLines } from './content-lines.ts';
 import { escaped, newProperty } from './edit.ts';
 import type { TimeRange } from './item-facts.ts';
-import { type FloatingZone, occurrencesOf } from './occurrences.ts';
+import { type FloatingZone, type Occurrence, occurrencesOf } from './occurrences.ts';
 import { membersOf } from './series.ts';
 import { utcText } from './values.ts';
 
@@ -10,38 +13,61 @@ export interface BusyPeriod extends TimeRange {
   readonly type: 'BUSY' | 'BUSY-TENTATIVE' | 'BUSY-UNAVAILABLE';
 }
 
-type IsOwner = (attendee: Property) => boolean;
+export type BusyOccurrence = Occurrence & BusyPeriod;
+/** Finds the calendar's owner among the attendees, so that a declined meeting blocks nothing. */
+export type IsOwner = (attendee: Property) => boolean;
 
-function busyTypeOf(event: Component, isOwner: IsOwner): BusyPeriod['type'] | null {
+/** A line of the VCALENDAR with the zone of its dates and floating times. A room's copy has that of the organiser. */
+export const ownerZoneName = 'X-RINGPOST-ZONE';
+
+/** Exchange sends "Show as: Free" as an opaque event with an intended status. The guest's own status comes before that. */
+export function isMarkedFree(event: Component): boolean {
+  const wordOf = (name: string): string => textOf(event, name).toUpperCase();
+  const ownStatus = wordOf('X-MICROSOFT-CDO-BUSYSTATUS');
+  if (wordOf('TRANSP') === 'TRANSPARENT' || (wordOf('TRANSP') === '' && ownStatus === 'FREE')) return true;
+  return wordOf('X-MICROSOFT-CDO-INTENDEDSTATUS') === 'FREE' && ownStatus !== 'BUSY' && ownStatus !== 'OOF';
+}
+
+/** Null if the event blocks no time. */
+export function busyTypeOf(event: Component, isOwner: IsOwner = () => false): BusyPeriod['type'] | null {
   const status = textOf(event, 'STATUS').toUpperCase();
-  if (event.name !== 'VEVENT' || status === 'CANCELLED' || /^TRANSPARENT$/i.test(textOf(event, 'TRANSP'))) return null;
+  if (event.name !== 'VEVENT' || status === 'CANCELLED' || isMarkedFree(event)) return null;
 
   const answer = parameterOf(propertiesOf(event, 'ATTENDEE').find(isOwner), 'PARTSTAT').toUpperCase();
   if (answer === 'DECLINED' || answer === 'DELEGATED') return null;
   return status === 'TENTATIVE' || answer === 'TENTATIVE' || answer === 'NEEDS-ACTION' ? 'BUSY-TENTATIVE' : 'BUSY';
 }
 
-/**
- * Returns the periods of one item, cut to the range. A series that is too complex to expand blocks the entire range.
- * @param isOwner finds the calendar's owner among the attendees, so that a declined meeting blocks nothing
- */
-export function busyPeriodsOf(
+/** Returns the occurrences of one item that block time, ordered by start. Null if the series is too complex to expand. */
+export function busyOccurrencesOf(
   calendar: Component,
   range: TimeRange,
-  floatingZone: FloatingZone = null,
-  isOwner: IsOwner = () => false,
-): BusyPeriod[] {
+  floatingZone: FloatingZone,
+  isOwner?: IsOwner,
+): BusyOccurrence[] | null {
   const types = new Map(membersOf(calendar).map((each) => [each, busyTypeOf(each, isOwner)]));
   if (![...types.values()].some(Boolean)) return [];
 
   const { occurrences, isComplete } = occurrencesOf(calendar, range, floatingZone);
-  if (!isComplete) return [{ startMs: range.startMs, endMs: range.endMs, type: 'BUSY' }];
-
+  if (!isComplete) return null;
   return occurrences.flatMap((each) => {
     const type = types.get(each.component);
+    return type ? { ...each, type } : [];
+  });
+}
+
+/** Returns the periods of one item, cut to the range. A series that is too complex to expand blocks the entire range. */
+export function busyPeriodsOf(
+  calendar: Component,
+  range: TimeRange,
+  floatingZone: FloatingZone = null,
+  isOwner?: IsOwner,
+): BusyPeriod[] {
+  const occurrences = busyOccurrencesOf(calendar, range, textOf(calendar, ownerZoneName) || floatingZone, isOwner);
+  return (occurrences ?? [{ ...range, type: 'BUSY' as const }]).flatMap((each) => {
     const startMs = Math.max(each.startMs, range.startMs);
     const endMs = Math.min(each.endMs, range.endMs);
-    return type && startMs < endMs ? { startMs, endMs, type } : [];
+    return startMs < endMs ? { startMs, endMs, type: each.type } : [];
   });
 }
 

@@ -1,6 +1,7 @@
 /** Reduces a private item to its times. Only listed components, properties and parameters pass, so an unknown one cannot leak. */
+import { busyTypeOf, type IsOwner } from './busy.ts';
 import { type Component, type Property, parameterOf, propertiesOf } from './content-lines.ts';
-import { mapMembers, newProperty, withAdded } from './edit.ts';
+import { mapMembers, newProperty, withAdded, withProperty } from './edit.ts';
 import { membersOf } from './series.ts';
 
 const memberNames = [
@@ -43,8 +44,20 @@ const reduced = ({ name, properties, components }: Component, path: string): Com
   ),
 });
 
+/** States the busy time in lines that the reduction keeps. */
+function withBusyType(member: Component, isOwner: IsOwner | undefined): Component {
+  const type = busyTypeOf(member, isOwner);
+  if (member.name !== 'VEVENT' || type === 'BUSY') return member;
+  return withProperty(
+    member,
+    type === null ? newProperty('TRANSP', 'TRANSPARENT') : newProperty('STATUS', 'TENTATIVE'),
+  );
+}
+
 /** Returns the calendar with only its times and the title "Busy", whatever its class. */
-export const withTimesOnly = (calendar: Component): Component =>
-  mapMembers(reduced(calendar, ''), (each) =>
+export function withTimesOnly(calendar: Component, isOwner?: IsOwner): Component {
+  const marked = mapMembers(calendar, (each) => withBusyType(each, isOwner));
+  return mapMembers(reduced(marked, ''), (each) =>
     withAdded(each, newProperty('CLASS', 'PRIVATE'), newProperty('SUMMARY', 'Busy')),
   );
+}

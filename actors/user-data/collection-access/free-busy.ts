@@ -3,9 +3,10 @@ import { hourMs } from '../../../runtime/base/durations.ts';
 import { fallback, tryLater } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { pagesOf } from '../../../runtime/base/pages.ts';
-import { type BusyPeriod, busyPeriodsOf, mergedPeriods } from '../../mail/calendar/busy.ts';
+import { type BusyPeriod, busyPeriodsOf, type IsOwner, mergedPeriods } from '../../mail/calendar/busy.ts';
 import { type Component, parseCalendar, type Property, propertiesOf } from '../../mail/calendar/content-lines.ts';
 import type { TimeRange } from '../../mail/calendar/item-facts.ts';
+import type { FloatingZone } from '../../mail/calendar/occurrences.ts';
 import { type Collection, collectionsOf } from '../collections/protocol.ts';
 import { type Handle, isInbox, memberRight, ownHandle, storedHomeOf } from './home.ts';
 import { granteeTestFor } from './membership.ts';
@@ -32,8 +33,8 @@ interface Edited extends TimeRange {
 }
 
 interface View {
-  /** Applies to the all-day events of a calendar that has no zone. */
-  readonly floatingZone?: string;
+  /** The asker's zone. It applies to all-day events if that of their owner is unknown. */
+  readonly floatingZone?: FloatingZone;
   readonly except?: Edited;
   readonly deadlineMs?: number;
 }
@@ -44,8 +45,17 @@ const busyMsMax = 10;
 /** For all calendars of one account. */
 const answerMsMax = 15_000;
 
+/** Returns the zone that the calendar page has last reported, else that of the main calendar. */
+export async function zoneOfUser(context: Asker, user: Pick<User, 'mailboxId'>): Promise<FloatingZone> {
+  const { zone } = await context.core.query(collectionsOf(user.mailboxId), { kind: 'reminderTerms' }, context.options);
+  if (zone !== null) return zone;
+
+  const { collections } = await storedHomeOf(context, user);
+  return floatingZoneOf(collections.find(({ type, name }) => type === 'calendar' && name === 'default')!);
+}
+
 /** Finds the owner among the attendees, also under an alias. If it fails to, a declined meeting counts as busy. */
-function ownerFinder(context: Asker, owner: User): (calendar: Component) => Promise<(attendee: Property) => boolean> {
+export function ownerFinder(context: Asker, owner: User): (calendar: Component) => Promise<IsOwner> {
   const known = new Map([[`mailto:${owner.address}`, true]]);
   const isOwner = ({ value }: Property): boolean => known.get(value.toLowerCase()) === true;
 
@@ -82,7 +92,7 @@ export async function busyTimesIn(
   const { core, options, clock } = context;
   const { owner, viewer, collection } = handle;
   const findOwner = ownerFinder(context, owner);
-  const zone = floatingZoneOf(handle) ?? floatingZone;
+  const zone = floatingZoneOf(handle) ?? (await zoneOfUser(context, owner)) ?? floatingZone;
   const read = (after: string | null) =>
     core.query(
       collectionsOf(owner.mailboxId),

@@ -3,16 +3,23 @@ import { hash } from 'node:crypto';
 import { refused } from '../../../runtime/base/errors.ts';
 import { pagesOf } from '../../../runtime/base/pages.ts';
 import type { Random } from '../../../runtime/base/random.ts';
-import { parseCalendar } from '../../mail/calendar/content-lines.ts';
+import { busyTypeOf, type IsOwner } from '../../mail/calendar/busy.ts';
+import { type Component, parseCalendar } from '../../mail/calendar/content-lines.ts';
+import { serialise, withoutOccurrence } from '../../mail/calendar/edit.ts';
 import { ItemJoiner } from '../../mail/calendar/join.ts';
+import { withTimesOnly } from '../../mail/calendar/privacy.ts';
+import { membersOf, Series } from '../../mail/calendar/series.ts';
 import { type Collection, collectionsOf, type Grantee } from '../collections/protocol.ts';
+import { ownerFinder } from './free-busy.ts';
 import { type Handle, ownHandle, storedHomeOf } from './home.ts';
-import { listItems } from './items.ts';
+import { isMasked, listItems } from './items.ts';
 import { accountById, type Asker } from './people.ts';
 import { displayName, propertyText } from './properties.ts';
 import type { Owner } from './sharing.ts';
 
 export const linkedBytesMax = 64 * 1024 * 1024;
+/** Each removal reads the entire series. Further occurrences are marked as free instead. */
+const removedOccurrencesMax = 100;
 
 const granteeOf = (secret: string): Grantee => `link:${hash('sha256', secret)}`;
 
@@ -76,22 +83,38 @@ export async function handleOfLink(context: Asker, path: string): Promise<Handle
 export const linkedTitleOf = (handle: Handle): string =>
   (handle.masks === 'all' ? '' : propertyText(handle, displayName)) || handle.owner.displayName || 'Calendar';
 
+/** Removes what blocks no time. A master stays if a changed occurrence needs it. Null if nothing remains. */
+function busyPartOf(calendar: Component, isOwner: IsOwner): Component | null {
+  const isFree = (event: Component): boolean => busyTypeOf(event, isOwner) === null;
+  if (membersOf(calendar).every(isFree)) return null;
+
+  const freeKeys = [...new Series(calendar).overrides].filter(([, event]) => isFree(event)).map(([key]) => key);
+  return freeKeys.slice(0, removedOccurrencesMax).reduce(withoutOccurrence, calendar);
+}
+
 /**
  * Returns the events as one file. It has no alarms, which would ring for each subscriber.
  * @throws {OperationError} `calendarTooLarge`
  */
 export async function linkedTextOf(context: Asker, handle: Handle): Promise<string> {
   const joiner = new ItemJoiner();
+  const findOwner = ownerFinder(context, handle.owner);
+  // The masks are applied below, because they drop the owner's answer.
+  const read = (after: string | null) => listItems(context, { ...handle, masks: 'none' }, { after, withText: true });
+
   let sizeBytes = 0;
-  for await (const { items } of pagesOf((after: string | null) =>
-    listItems(context, handle, { after, withText: true }),
-  )) {
+  for await (const { items } of pagesOf(read)) {
     for (const item of items) {
-      const calendar = item.facts.type === 'VEVENT' ? parseCalendar(item.text!) : null;
+      let calendar = item.facts.type === 'VEVENT' ? parseCalendar(item.text!) : null;
+      if (calendar !== null && isMasked(handle, item)) {
+        const isOwner = await findOwner(calendar);
+        const shown = handle.masks === 'all' ? busyPartOf(calendar, isOwner) : calendar;
+        calendar = shown && withTimesOnly(shown, isOwner);
+      }
       if (calendar === null) continue;
 
       joiner.add(calendar);
-      sizeBytes += item.sizeBytes;
+      sizeBytes += isMasked(handle, item) ? Buffer.byteLength(serialise(calendar)) : item.sizeBytes;
     }
     if (sizeBytes > linkedBytesMax) {
       throw refused('calendarTooLarge', {

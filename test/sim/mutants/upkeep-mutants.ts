@@ -113,8 +113,8 @@ export const upkeepMutants: readonly UpkeepMutant[] = [
       {
         seenAs: /^doubled: The room at \w+ is booked by/m,
         file: 'actors/delivery/scheduling/rooms.ts',
-        find: 'if (!reasons.has(declined)) reasons.set(declined, takenReason);',
-        put: '',
+        find: '!taken.has(key) && !forbidden.has(key);',
+        put: '!forbidden.has(key);',
       },
       {
         seenAs: /^leaked: \S+-card in the ended share/m,

@@ -19,6 +19,7 @@ import { onChange } from '../../frame/account.ts';
 import { spansOf } from '../../mail/html/text.ts';
 import { MailIcon, type MailIconName } from '../../mail/icons.ts';
 import { eventWords as words } from '../words/event.ts';
+import { FreeDatesButton } from './free-dates.ts';
 import { isRefused, personLabel } from './people.ts';
 import { askScope, getEvent, guestScopes, setEvent } from './saving.ts';
 import { isInOtherZone, nameOf, namesOf, reminderText, repetitionText, timeText, zonedTimeText } from './texts.ts';
@@ -204,6 +205,8 @@ export function Details({ occurrence, calendar, onAnswered, close }: Props): VNo
         h(
           'div',
           { class: 'event-actions' },
+          event.mayBookFreeDates &&
+            h('div', { class: 'row' }, h(FreeDatesButton, { eventRef: event.ref, onAsked: reload })),
           event.answer !== null &&
             event.mayWrite &&
             !event.isCancelled &&

@@ -8,7 +8,7 @@ import type {
   EventRef,
   Scope,
 } from '../../../actors/edge/jmap/calendar/shapes.ts';
-import { confirmed, showDialog } from '../../common/dialog.ts';
+import { confirmed, FormDialog, showDialog } from '../../common/dialog.ts';
 import { Notice } from '../../common/states.ts';
 import { toast, toastError } from '../../common/toast.ts';
 import { account } from '../../frame/account.ts';
@@ -17,6 +17,7 @@ import { eventWords as words } from '../words/event.ts';
 import { type Chosen, Details } from './details.ts';
 import { copyOf, type Draft, draftOf, keptDraft } from './draft.ts';
 import { Editor, type Saved } from './editor.ts';
+import { FreeDatesButton } from './free-dates.ts';
 import { isRefused } from './people.ts';
 import { askScope, getEvent, guestScopes, setEvent } from './saving.ts';
 import { namesOf } from './texts.ts';
@@ -68,8 +69,17 @@ export async function watchRooms(host: EventHost, ref: EventRef, attempt = 0, ch
   if (refused.length > 0) {
     const { declinedTitle, declined, why, choose, later } = words.rooms;
     const text = h(Notice, { tone: 'bad' }, h('strong', null, declined(namesOf(refused))), h('p', null, why(title)));
-    if (await confirmed({ title: declinedTitle, text, submitLabel: choose, cancelLabel: later }))
-      await editEvent(host, event);
+    let wantsEditor = false;
+    await showDialog((onClose) => {
+      const onAsked = (): void => {
+        onClose();
+        host.onChanged?.();
+      };
+      const actions = event.mayBookFreeDates && h(FreeDatesButton, { eventRef: ref, onAsked });
+      const form = { submitLabel: choose, cancelLabel: later, onSubmit: () => (wantsEditor = true), actions };
+      return h(FormDialog, { ...form, title: declinedTitle, onClose }, text);
+    });
+    if (wantsEditor) await editEvent(host, event);
   } else if (silent.length > 0 && attempt < roomChecksMax) {
     await backOff(attempt);
     await watchRooms(host, ref, attempt + 1, check);

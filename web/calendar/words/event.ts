@@ -53,6 +53,7 @@ export const eventWords = translated('calendarEvent', {
     more: (count: number) => `Search to see the other ${counted(count, 'room')}.`,
     answers: { accepted: 'Booked', tentative: 'Not confirmed yet', declined: 'Not booked', none: 'Not confirmed yet' },
     taken: (names: string) => `Already taken at this time: ${names}. Choose another time or room.`,
+    bookFreeDates: 'Book the free dates',
     declinedTitle: 'The room is not booked',
     declined: (names: string) => `${names} could not be booked.`,
     why: (title: string) => `“${title}” is saved without the booking. A message to the organiser gives the reason.`,

@@ -9,7 +9,9 @@ import {
   mapPeople,
   withLine,
 } from '../../../delivery/scheduling/meeting.ts';
+import { isRoomLine } from '../../../delivery/scheduling/room-requests.ts';
 import { parseSender } from '../../../mail/address.ts';
+import { isMarkedFree } from '../../../mail/calendar/busy.ts';
 import {
   type Component,
   firstOf,
@@ -29,6 +31,7 @@ import { repetitionIn } from './repetition.ts';
 import type { Answer, EventFields, Guest, Person, Reminder } from './shapes.ts';
 
 export const answers = ['accepted', 'tentative', 'declined'] as const;
+const outlookStatus = 'X-MICROSOFT-CDO-BUSYSTATUS';
 const linkNames = ['URL', 'CONFERENCE', 'X-GOOGLE-CONFERENCE', 'X-MICROSOFT-SKYPETEAMSMEETINGURL'];
 
 const linkNameOf = (part: Component): string => linkNames.find((name) => textOf(part, name) !== '') ?? 'URL';
@@ -77,9 +80,11 @@ export const simpleFields: {
     write: (part, text) => withFirst(part, linkNameOf(part), text),
   },
   isBusy: {
-    read: (part) => textOf(part, 'TRANSP').toUpperCase() !== 'TRANSPARENT',
-    write: (part, isBusy) =>
-      withLine(withoutProperties(part, 'X-MICROSOFT-CDO-BUSYSTATUS'), 'TRANSP', isBusy ? 'OPAQUE' : 'TRANSPARENT'),
+    read: (part) => !isMarkedFree(part),
+    write(part, isBusy) {
+      const next = withLine(withoutProperties(part, outlookStatus), 'TRANSP', isBusy ? 'OPAQUE' : 'TRANSPARENT');
+      return isBusy && isMarkedFree(next) ? withLine(next, outlookStatus, 'BUSY') : next;
+    },
   },
 };
 
@@ -88,12 +93,10 @@ export const personIn = (line: Property): Person => ({ email: addressOf(line), n
 export const shownAnswer = (attendee: Property | undefined): Answer | 'none' =>
   answers.find((each) => each.toUpperCase() === answerOf(attendee)) ?? 'none';
 
-const isRoom = (attendee: Property): boolean => /^(?:ROOM|RESOURCE)$/i.test(parameterOf(attendee, 'CUTYPE'));
-
 export function guestsIn(part: Component, organiser: string, areRooms: boolean): Guest[] {
   return propertiesOf(part, 'ATTENDEE')
     .filter((line) => !['', organiser].includes(addressOf(line)))
-    .filter((line) => isRoom(line) === areRooms)
+    .filter((line) => isRoomLine(line) === areRooms)
     .map((line) => ({
       ...personIn(line),
       isOptional: /^OPT-/i.test(parameterOf(line, 'ROLE')),

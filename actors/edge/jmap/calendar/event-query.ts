@@ -24,6 +24,7 @@ import { type Arguments, idText, invalidArguments, parseArguments } from '../cal
 import { holdsEvents } from './collections.ts';
 import type { CollectionContext } from './context.ts';
 import { fieldsOf, guestsIn, personIn, shownAnswer, simpleFields } from './event-fields.ts';
+import { roomFactsOf } from './event-rooms.ts';
 import { emptyCalendar, eventTimeOf, momentAt, timeText, viewerText, zoneName } from './event-times.ts';
 import { firstInOrder, type Found, matcherOf, SearchIndex } from './search-index.ts';
 import { keyIn, mapParts, occurrenceIn } from './series-edit.ts';
@@ -189,7 +190,14 @@ export async function getEvent(context: CollectionContext, args: Arguments): Pro
   const organiser = meeting.organiser === '' ? null : personIn(meeting.organiserLine!);
   const { shown } = listed;
   return {
-    event: { ...shown, ...fields, title: shown.isMasked ? '' : fields.title, isPrivate: shown.isPrivate, organiser },
+    event: {
+      ...shown,
+      ...fields,
+      ...(await roomFactsOf(context, handle, meeting, listed, fields.rooms)),
+      title: shown.isMasked ? '' : fields.title,
+      isPrivate: shown.isPrivate,
+      organiser,
+    },
   };
 }
 

@@ -17,6 +17,7 @@ import { type CollectionContext, placeOf, requireHandle } from './context.ts';
 import { answerEvent, type Editor, newEvent, noSuchEvent, removeFromEvent, updateEvent } from './event-edit.ts';
 import { answers } from './event-fields.ts';
 import { eventRef } from './event-query.ts';
+import { withFreeDates } from './event-rooms.ts';
 import { timeText, zoneName } from './event-times.ts';
 import { reverted } from './event-undo.ts';
 import { frequencies, weekdays } from './repetition.ts';
@@ -75,6 +76,7 @@ const actions = z.discriminatedUnion('action', [
   selection.extend({ action: z.literal('update'), fields, base: fields, moveTo: idText.optional() }),
   selection.extend({ action: z.literal('remove') }),
   selection.extend({ action: z.literal('answer'), answer: z.enum(answers) }),
+  z.strictObject({ action: z.literal('bookFreeDates'), ref: eventRef }),
   z.strictObject({ action: z.literal('undo'), undo: z.string() }),
 ]);
 
@@ -303,6 +305,15 @@ async function change(
   return changeOf({ collectionId, name: ref.name, recurrenceId: key }, done);
 }
 
+async function bookFreeDates(context: CollectionContext, { ref }: Action<'bookFreeDates'>): Promise<EventChange> {
+  const stored = await read(context, await writableCalendar(context, ref.collectionId), ref.name);
+  if (stored.etag === null) throw noSuchEvent();
+
+  const editor = await editorOf(context, stored.handle, stored.meeting);
+  await store(context, stored, withFreeDates(stored.meeting, editor));
+  return changeOf(ref);
+}
+
 /** Checks all steps before it writes. After an interruption, the same token completes it. */
 async function undo(context: CollectionContext, steps: readonly Step[]): Promise<EventChange> {
   const versions: (Version & { readonly origin: Handle })[] = [];
@@ -338,6 +349,7 @@ export async function setEvent(context: CollectionContext, args: Arguments): Pro
   const action = parseArguments(actions, args) as EventAction;
   const subject = `Event/set ${context.user.mailboxId} ${'ref' in action ? action.ref.name : ''}`;
   return await untilWritten(context, subject, () => {
+    if (action.action === 'bookFreeDates') return bookFreeDates(context, action);
     if (action.action === 'undo') return undo(context, stepsOf(action.undo));
     return action.action === 'create' ? create(context, action) : change(context, action);
   });

@@ -126,6 +126,8 @@ export interface EventOccurrence extends Pick<EventFields, 'title' | 'time' | 'p
 
 export interface EventDetails extends EventOccurrence, EventFields {
   readonly organiser: Person | null;
+  /** A room has declined the series, and has not been asked for its free dates. */
+  readonly mayBookFreeDates: boolean;
 }
 
 export type Scope = 'this' | 'following' | 'all';
@@ -156,6 +158,8 @@ export type EventAction =
     }
   | { readonly action: 'remove'; readonly ref: EventRef; readonly scope: Scope }
   | { readonly action: 'answer'; readonly ref: EventRef; readonly scope: Scope; readonly answer: Answer }
+  /** Asks the rooms that have declined a series to take the dates on which they are free. It has no Undo. */
+  | { readonly action: 'bookFreeDates'; readonly ref: EventRef }
   /** Keeps later changes of other fields. It is refused with `cannotUndo` if the same field has changed again. */
   | { readonly action: 'undo'; readonly undo: UndoToken };
 

@@ -415,6 +415,28 @@ void test('guests and rooms follow each change of the organiser, and its Undo', 
   }
 });
 
+void test('a room takes the free dates on request, and counts as booked only while its calendar agrees', async () => {
+  const [ann, bob, room] = [await person(), await person(), await person()];
+  const { accountId, mailboxId } = room.facts;
+  const { core, options } = room.context;
+  await core.ask(collectionDirectory, { kind: 'setRoom', room: { accountId, domain: 'example.org' } }, options);
+  await bob.create({ time: at('05-11T10'), rooms: [room.guest] });
+  const { ref } = await ann.create({ repetition: weekly, rooms: [room.guest] });
+  assert.equal(await answersIn(ann, 'rooms'), 'dddd');
+  assert.equal((await ann.open()).mayBookFreeDates, true);
+
+  await ann.call('Event/set', { action: 'bookFreeDates', ref });
+  assert.equal(await answersIn(ann, 'rooms'), 'adaa');
+  assert.equal((await ann.open(1)).mayBookFreeDates, false);
+  await ann.edit(0, 'all', { title: 'B' });
+  assert.equal(await answersIn(ann, 'rooms'), 'adaa');
+
+  const changes = [{ kind: 'remove', collection, name: (await room.open()).ref.name }] as const;
+  await core.ask(collectionsOf(mailboxId), { kind: 'write', viewer: 'owner', changes }, options);
+  assert.equal(await answersIn(ann, 'rooms'), 'dddd');
+  assert.equal(await answersIn(bob, 'rooms'), 'a');
+});
+
 void test('a room that was invited like a guest stays booked through a split and its Undo', async () => {
   const ann = await person();
   const { facts, guest } = await person();
@@ -423,9 +445,9 @@ void test('a room that was invited like a guest stays booked through a split and
   await ann.create({ repetition: weekly, guests: [guest] });
 
   const change = await ann.edit(2, 'following', { title: 'B' });
-  assert.equal(await answersIn(ann), 'aaaa');
+  assert.equal(await answersIn(ann, 'rooms'), 'aaaa');
   await ann.undo(change);
-  assert.equal(await answersIn(ann), 'aaaa');
+  assert.equal(await answersIn(ann, 'rooms'), 'aaaa');
 });
 
 void test('search follows changes, and a colleague neither finds, reads nor changes a private event', async () => {
