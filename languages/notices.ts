@@ -214,6 +214,10 @@ export const notices = {
       calendar: (owner: string, user: string): string => `share one of the calendars of ${owner} with ${user}`,
       addressBook: (owner: string, user: string): string => `share one of the address books of ${owner} with ${user}`,
     },
+    assist: {
+ getsMail: (user: string, owner: string): string => `pass the meeting mail of ${owner} on to ${user}`,
+ seesPrivate: (user: string, owner: string): string => `let ${user} see the private events of ${owner}`,
+    },
     giveRights: {
       calendar: (user: string, owner: string): string => `give ${user} rights on a calendar of ${owner}`,
       addressBook: (user: string, owner: string): string => `give ${user} rights on an address book of ${owner}`,
@@ -278,6 +282,14 @@ export const notices = {
     },
   },
 
+  assistant: {
+ subject: (owner: string, subject: string): string => `For ${owner}: ${subject}`,
+ opening: (owner: string): string => `You get this message as an assistant. It was addressed to ${owner}:`,
+ inCalendar: (owner: string): string => `See the details, and answer if needed, in the calendar of ${owner}.`,
+ notInCalendar: (owner: string): string => `The meeting is not in the calendar of ${owner}. They can answer from the original message.`,
+ maskedSubject: 'You can no longer read an event that you saved',
+ masked: (owner: string): string => `You saved a private event in the calendar of ${owner}, and now see only its time. They can change it, or let you see private events.`,
+  },
   calendar: {
     noTitle: '(no title)',
     subject: (label: string, title: string): string => `${label}: ${title}`,

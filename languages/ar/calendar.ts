@@ -364,6 +364,7 @@ export const calendar: Pages = {
       who: 'من يمكنه الوصول',
       everyone: (domain) => `الجميع في ${domain}`,
       group: (address) => `مجموعة · ${address}`,
+      assistant: { getsMail: 'يتلقى رسائل اجتماعاتي', seesPrivate: 'يرى الأحداث الخاصة' },
       levelOf: (name) => `صلاحية ${name}`,
       privacy: 'لا يظهر من الأحداث الخاصة إلا وقتها. من يمكنه إجراء تغييرات يمكنه أيضًا الدعوة والرد باسمك.',
       saved: 'تم الحفظ.',

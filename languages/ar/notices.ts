@@ -162,6 +162,10 @@ export const notices: Translation<NoticeWords> = {
       calendar: (owner, user) => `مشاركة أحد تقاويم ${owner} مع ${user}`,
       addressBook: (owner, user) => `مشاركة أحد دفاتر عناوين ${owner} مع ${user}`,
     },
+    assist: {
+ getsMail: (user, owner) => `تمرير رسائل اجتماعات ${owner} إلى ${user}`,
+ seesPrivate: (user, owner) => `السماح لـ ${user} برؤية الأحداث الخاصة لـ ${owner}`,
+    },
     giveRights: {
       calendar: (user, owner) => `منح ${user} صلاحيات على أحد تقاويم ${owner}`,
       addressBook: (user, owner) => `منح ${user} صلاحيات على أحد دفاتر عناوين ${owner}`,
@@ -197,6 +201,14 @@ export const notices: Translation<NoticeWords> = {
     declined: meeting('تم الرفض', 'اعتذار عن عدم حضور', 'موعد مرفوض'),
     undecided: meeting('لم يُحسم', 'رد بعدم اتخاذ قرار بعد بشأن', 'موعد لم يُحسم'),
     replied: meeting('رد', 'رد على', 'موعد تم الرد عليه'),
+  },
+  assistant: {
+ subject: (owner, subject) => `إلى ${owner}: ${subject}`,
+ opening: (owner) => `تصلك هذه الرسالة بصفتك مساعدًا. كانت موجّهة إلى ${owner}:`,
+ inCalendar: (owner) => `اطّلع على التفاصيل وأجب عند الحاجة في تقويم ${owner}.`,
+ notInCalendar: (owner) => `الاجتماع غير موجود في تقويم ${owner}. يمكن لصاحب التقويم الرد من الرسالة الأصلية.`,
+ maskedSubject: 'لم يعد بإمكانك قراءة حدث حفظته',
+ masked: (owner) => `حفظت حدثًا خاصًا في تقويم ${owner}، ولا ترى الآن إلا وقته. يمكن لصاحب التقويم تعديله أو السماح لك برؤية الأحداث الخاصة.`,
   },
   calendar: {
     noTitle: '(بلا عنوان)',

@@ -129,6 +129,7 @@ export const contacts: Pages = {
       who: 'Wer Zugriff hat',
       everyone: (domain) => `Alle bei ${domain}`,
       group: (address) => `Gruppe · ${address}`,
+      assistant: { getsMail: 'Erhält meine Besprechungsnachrichten', seesPrivate: 'Sieht private Termine' },
       levelOf: (name) => `Zugriff von ${name}`,
       privacy:
         'Bei privaten Terminen ist nur die Zeit sichtbar. Wer bearbeiten darf, kann auch in Ihrem Namen einladen und antworten.',

@@ -191,6 +191,10 @@ export const notices: Translation<NoticeWords> = {
       calendar: (owner, user) => `einen Kalender von ${owner} für ${user} freigeben`,
       addressBook: (owner, user) => `ein Adressbuch von ${owner} für ${user} freigeben`,
     },
+    assist: {
+ getsMail: (user, owner) => `die Besprechungsnachrichten von ${owner} an ${user} weitergeben`,
+ seesPrivate: (user, owner) => `${user} die privaten Termine von ${owner} zeigen`,
+    },
     giveRights: {
       calendar: (user, owner) => `${user} Rechte für einen Kalender von ${owner} geben`,
       addressBook: (user, owner) => `${user} Rechte für ein Adressbuch von ${owner} geben`,
@@ -238,6 +242,14 @@ export const notices: Translation<NoticeWords> = {
     replied: { label: 'Antwort', ...meetingSentences('beantwortet') },
   },
 
+  assistant: {
+ subject: (owner, subject) => `Für ${owner}: ${subject}`,
+ opening: (owner) => `Sie erhalten diese Nachricht als Assistenz. Sie war an ${owner} gerichtet:`,
+ inCalendar: (owner) => `Im Kalender von ${owner} sehen Sie die Details und können bei Bedarf antworten.`,
+ notInCalendar: (owner) => `Die Besprechung steht nicht im Kalender von ${owner}. Eine Antwort ist aus der ursprünglichen Nachricht möglich.`,
+ maskedSubject: 'Sie können einen gespeicherten Termin nicht mehr lesen',
+ masked: (owner) => `Sie haben einen privaten Termin im Kalender von ${owner} gespeichert und sehen jetzt nur noch seine Zeit. ${owner} kann ihn ändern oder Ihnen private Termine zeigen.`,
+  },
   calendar: {
     noTitle: '(kein Titel)',
     subject: (label, title) => `${label}: ${title}`,

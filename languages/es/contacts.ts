@@ -123,6 +123,7 @@ export const contacts: Pages = {
       who: 'Quién tiene acceso',
       everyone: (domain) => `Todos en ${domain}`,
       group: (address) => `Grupo · ${address}`,
+      assistant: { getsMail: 'Recibe mi correo de reuniones', seesPrivate: 'Ve los eventos privados' },
       levelOf: (name) => `Acceso de ${name}`,
       privacy:
         'Los eventos privados solo muestran su horario. Quienes pueden hacer cambios también invitan y responden en tu nombre.',

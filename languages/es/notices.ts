@@ -167,6 +167,10 @@ export const notices: Translation<NoticeWords> = {
       calendar: (owner, user) => `compartir un calendario de ${owner} con ${user}`,
       addressBook: (owner, user) => `compartir una libreta de direcciones de ${owner} con ${user}`,
     },
+    assist: {
+ getsMail: (user, owner) => `pasar el correo de reuniones de ${owner} a ${user}`,
+ seesPrivate: (user, owner) => `permitir que ${user} vea los eventos privados de ${owner}`,
+    },
     giveRights: {
       calendar: (user, owner) => `dar a ${user} permisos en un calendario de ${owner}`,
       addressBook: (user, owner) => `dar a ${user} permisos en una libreta de direcciones de ${owner}`,
@@ -252,6 +256,14 @@ export const notices: Translation<NoticeWords> = {
       following: (name) => `${name} respondió al resto de esta serie.`,
       occurrence: (period) => `Fecha respondida: ${period}`,
     },
+  },
+  assistant: {
+ subject: (owner, subject) => `Para ${owner}: ${subject}`,
+ opening: (owner) => `Recibes este mensaje como asistente. Iba dirigido a ${owner}:`,
+ inCalendar: (owner) => `Consulta los detalles y responde, si hace falta, en el calendario de ${owner}.`,
+ notInCalendar: (owner) => `La reunión no está en el calendario de ${owner}, que puede responder desde el mensaje original.`,
+ maskedSubject: 'Ya no puedes leer un evento que guardaste',
+ masked: (owner) => `Guardaste un evento privado en el calendario de ${owner} y ahora solo ves su horario. Esa persona puede cambiarlo o permitirte ver los eventos privados.`,
   },
   calendar: {
     noTitle: '(sin título)',

@@ -125,6 +125,7 @@ export const contacts: Pages = {
       who: 'Qui a accès',
       everyone: (domain) => `Tout le domaine ${domain}`,
       group: (address) => `Groupe · ${address}`,
+      assistant: { getsMail: 'Reçoit mes messages de réunion', seesPrivate: 'Voit les événements privés' },
       levelOf: (name) => `Accès pour ${name}`,
       privacy:
         'Seul l’horaire des événements privés est visible. Les personnes autorisées à modifier peuvent aussi inviter et répondre en votre nom.',

@@ -192,6 +192,10 @@ export const notices: Translation<NoticeWords> = {
       calendar: (owner, user) => `partager un agenda du compte ${owner} avec ${user}`,
       addressBook: (owner, user) => `partager un carnet d’adresses du compte ${owner} avec ${user}`,
     },
+    assist: {
+ getsMail: (user, owner) => `transmettre les messages de réunion de ${owner} à ${user}`,
+ seesPrivate: (user, owner) => `permettre à ${user} de voir les événements privés de ${owner}`,
+    },
     giveRights: {
       calendar: (user, owner) => `accorder à ${user} des droits sur un agenda du compte ${owner}`,
       addressBook: (user, owner) => `accorder à ${user} des droits sur un carnet d’adresses du compte ${owner}`,
@@ -264,6 +268,14 @@ export const notices: Translation<NoticeWords> = {
     },
   },
 
+  assistant: {
+ subject: (owner, subject) => `Pour ${owner}\u00a0: ${subject}`,
+ opening: (owner) => `Vous recevez ce message par délégation. Il était adressé à ${owner}\u00a0:`,
+ inCalendar: (owner) => `Consultez les détails et répondez si nécessaire dans l’agenda de ${owner}.`,
+ notInCalendar: (owner) => `La réunion n’est pas dans l’agenda de ${owner}, qui peut répondre depuis le message d’origine.`,
+ maskedSubject: 'Vous ne pouvez plus lire un événement que vous avez enregistré',
+ masked: (owner) => `Vous avez enregistré un événement privé dans l’agenda de ${owner} et n’en voyez plus que l’horaire. Cette personne peut le modifier ou vous autoriser à voir les événements privés.`,
+  },
   calendar: {
     noTitle: '(sans titre)',
     subject: (label, title) => `${label}\u00a0: ${title}`,

@@ -347,6 +347,7 @@ export const calendar: Pages = {
       who: 'アクセスできるユーザー',
       everyone: (domain) => `${domain} の全員`,
       group: (address) => `グループ · ${address}`,
+      assistant: { getsMail: '会議メールを受信する', seesPrivate: '非公開の予定を表示する' },
       levelOf: (name) => `${name}のアクセス権`,
       privacy: '非公開の予定は日時のみ表示されます。変更できるユーザーは、あなたの名前で招待や回答もできます。',
       saved: '保存しました。',

@@ -165,6 +165,10 @@ export const notices: Translation<NoticeWords> = {
       calendar: (owner, user) => `${owner} のカレンダーの1つを ${user} と共有`,
       addressBook: (owner, user) => `${owner} のアドレス帳の1つを ${user} と共有`,
     },
+    assist: {
+ getsMail: (user, owner) => `${owner} の会議メールを ${user} に転送する`,
+ seesPrivate: (user, owner) => `${owner} の非公開の予定を ${user} に表示する`,
+    },
     giveRights: {
       calendar: (user, owner) => `${owner} のカレンダーの権限を ${user} に付与`,
       addressBook: (user, owner) => `${owner} のアドレス帳の権限を ${user} に付与`,
@@ -201,6 +205,14 @@ export const notices: Translation<NoticeWords> = {
     declined: meeting('辞退', 'を辞退しました', '辞退した回'),
     undecided: meeting('回答保留', 'への回答を保留しています', '回答を保留した回'),
     replied: meeting('回答', 'に回答しました', '回答した回'),
+  },
+  assistant: {
+ subject: (owner, subject) => `${owner} 宛て: ${subject}`,
+ opening: (owner) => `代理人としてこのメッセージを受信しています。元の宛先は ${owner} です。`,
+ inCalendar: (owner) => `詳細の確認と返信は ${owner} のカレンダーで行ってください。`,
+ notInCalendar: (owner) => `この会議は ${owner} のカレンダーにありません。本人が元のメッセージから返信できます。`,
+ maskedSubject: '保存した予定を表示できなくなりました',
+ masked: (owner) => `${owner} のカレンダーに非公開の予定を保存したため、日時のみ表示されます。予定の変更や非公開の予定の表示許可は、本人に依頼してください。`,
   },
   calendar: {
     noTitle: '（タイトルなし）',

@@ -122,6 +122,7 @@ export const contacts: Pages = {
       who: 'Quem tem acesso',
       everyone: (domain) => `Todos em ${domain}`,
       group: (address) => `Grupo · ${address}`,
+      assistant: { getsMail: 'Recebe meus e-mails de reuniões', seesPrivate: 'Vê os eventos particulares' },
       levelOf: (name) => `Acesso de ${name}`,
       privacy:
         'Eventos particulares só mostram o horário. Quem pode fazer alterações também convida e responde em seu nome.',

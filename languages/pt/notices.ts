@@ -165,6 +165,10 @@ export const notices: Translation<NoticeWords> = {
       calendar: (owner, user) => `compartilhar um calendário de ${owner} com ${user}`,
       addressBook: (owner, user) => `compartilhar um catálogo de endereços de ${owner} com ${user}`,
     },
+    assist: {
+ getsMail: (user, owner) => `repassar os e-mails de reuniões de ${owner} para ${user}`,
+ seesPrivate: (user, owner) => `permitir que ${user} veja os eventos particulares de ${owner}`,
+    },
     giveRights: {
       calendar: (user, owner) => `dar a ${user} permissões em um calendário de ${owner}`,
       addressBook: (user, owner) => `dar a ${user} permissões em um catálogo de endereços de ${owner}`,
@@ -252,6 +256,14 @@ export const notices: Translation<NoticeWords> = {
       following: (name) => `${name} respondeu ao restante desta série.`,
       occurrence: (period) => `Ocorrência respondida: ${period}`,
     },
+  },
+  assistant: {
+ subject: (owner, subject) => `Para ${owner}: ${subject}`,
+ opening: (owner) => `Você recebe esta mensagem como assistente. Ela foi enviada para ${owner}:`,
+ inCalendar: (owner) => `Veja os detalhes e responda, se necessário, no calendário de ${owner}.`,
+ notInCalendar: (owner) => `A reunião não está no calendário de ${owner}, que pode responder pela mensagem original.`,
+ maskedSubject: 'Você não pode mais ler um evento que salvou',
+ masked: (owner) => `Você salvou um evento particular no calendário de ${owner} e agora só vê o horário. Essa pessoa pode alterá-lo ou permitir que você veja os eventos particulares.`,
   },
   calendar: {
     noTitle: '(sem título)',

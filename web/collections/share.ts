@@ -2,7 +2,7 @@
 import { type ComponentChildren, h, type VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import type { Person } from '../../actors/edge/jmap/calendar/shapes.ts';
-import type { LinkLevel, ShareLevel, Sharing } from '../../actors/edge/jmap/collections/shapes.ts';
+import type { AssistantRights, LinkLevel, ShareLevel, Sharing } from '../../actors/edge/jmap/collections/shapes.ts';
 import type { ContactSummary } from '../../actors/edge/jmap/contacts/shapes.ts';
 import { own } from '../account/api.ts';
 import { soon } from '../common/activity.ts';
@@ -20,9 +20,10 @@ import { words } from './words.ts';
 type Share = Sharing['shares'][number];
 
 interface ShareProps {
+  readonly isCalendar: boolean;
   /** Without `none`. */
   readonly levels: readonly ShareLevel[];
-  readonly share: (email: string, level: ShareLevel) => Promise<void>;
+  readonly share: (email: string, level: ShareLevel, rights?: AssistantRights) => Promise<void>;
 }
 
 const text = words.share;
@@ -46,9 +47,10 @@ export function ShareDialog({ collection, onClose }: CollectionDialogProps): VNo
   }, []);
 
   const props: ShareProps = {
+    isCalendar: type === 'calendar',
     levels: type === 'calendar' ? ['freeBusy', 'read', 'write'] : ['read', 'write'],
-    async share(email, level) {
-      const sharing = await manage('Collection/share', { type, id, change: { email, level } });
+    async share(email, level, rights) {
+      const sharing = await manage('Collection/share', { type, id, change: { email, level, ...rights } });
       setRows((last) => rowsAfter(last, sharing));
     },
   };
@@ -101,15 +103,20 @@ function NewShare({ levels, share }: ShareProps): VNode<any> {
   );
 }
 
-function ShareRow({ row, levels, share }: ShareProps & { readonly row: Share }): VNode<any> {
-  const [state, setState] = useState<{ chosen?: ShareLevel; error?: Error; isSaved?: boolean }>({});
+function ShareRow({ row, isCalendar, levels, share }: ShareProps & { readonly row: Share }): VNode<any> {
+  const [state, setState] = useState<{
+    chosen?: ShareLevel;
+    rights?: AssistantRights;
+    error?: Error;
+    isSaved?: boolean;
+  }>({});
   const work = useRef({ cancel: (): void => undefined, last: Promise.resolve() }).current;
   const closing = useClosing();
 
-  const save = async (chosen: ShareLevel): Promise<void> => {
+  const save = async (chosen: ShareLevel, rights?: AssistantRights): Promise<void> => {
     try {
-      await share(row.email, chosen);
-      setState((last) => (last.chosen === chosen ? { isSaved: true } : last));
+      await share(row.email, chosen, rights);
+      setState((last) => (last.chosen === chosen && last.rights === rights ? { isSaved: true } : last));
     } catch (error) {
       if (closing.aborted) toastError(error);
       else setState({ error: asError(error) });
@@ -123,6 +130,19 @@ function ShareRow({ row, levels, share }: ShareProps & { readonly row: Share }):
     const delayMs = chosen === 'none' ? 0 : choiceSettlesMs;
     work.cancel = soon('share', delayMs, () => (work.last = work.last.then(() => save(chosen))));
   };
+
+  const mayAssist = isCalendar && !row.isGroup && !row.email.startsWith('@') && (state.chosen ?? row.level) === 'write';
+  const boxes = (['getsMail', 'seesPrivate'] as const).map((right) =>
+    h(CheckField, {
+      label: text.assistant[right],
+      value: state.rights?.[right] ?? row[right] === true,
+      onChange(isOn) {
+        const rights = { ...state.rights, [right]: isOn };
+        setState({ chosen: 'write', rights });
+        work.last = work.last.then(() => save('write', rights));
+      },
+    }),
+  );
 
   const name = row.email.startsWith('@') ? text.everyone(row.email.slice(1)) : row.name || row.email;
   const detail = row.isGroup ? text.group(row.email) : row.name && row.email;
@@ -138,6 +158,7 @@ function ShareRow({ row, levels, share }: ShareProps & { readonly row: Share }):
       h('small', { class: 'muted', role: 'status' }, state.isSaved && text.saved),
     ),
     h('select', { 'aria-label': text.levelOf(name), value: state.chosen ?? row.level, onChange }, options),
+    mayAssist && h('div', { class: 'collection-assistant', role: 'group', 'aria-label': name }, boxes),
     h(ErrorNotice, { error: state.error ?? null }),
   );
 }

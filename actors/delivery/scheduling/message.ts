@@ -66,12 +66,22 @@ export interface MeetingChange extends WithTlsRequest {
   readonly isByOperator?: true | undefined;
 }
 
+/** The task of `assistants.ts`. */
+export interface AssistantNotice extends Pick<OutgoingMail, 'message' | 'isUpdate'> {
+  readonly kind: 'tellAssistants';
+  readonly uid: string;
+  readonly isPrivate: boolean;
+  /** The calendar that had the meeting before the message. */
+  readonly calendarName: string;
+}
+
 export type TaskPayload =
   /** Changes the calendars of colleagues, and leaves a `mail` task. */
   | { readonly kind: 'deliver'; readonly change: MeetingChange }
   | { readonly kind: 'mail'; readonly change: MeetingChange; readonly recipients: OutgoingMail['recipients'] }
   /** Shows the answers in the organiser's copy to the colleagues who attend. */
   | { readonly kind: 'shareAnswers'; readonly uid: string }
+  | AssistantNotice
   | DeliveredMail;
 
 export const digestOf = (...parts: readonly string[]): string =>

@@ -8,6 +8,7 @@ import { tlsRequestOf, type WithTlsRequest } from '../../mail/tls-request.ts';
 import { accountAt, isSameDomain, roomOf } from '../../user-data/collection-access/people.ts';
 import { collectionsOf, type Memo } from '../../user-data/collections/protocol.ts';
 import { applyMessage, type Version } from './apply.ts';
+import { tasksForAssistants } from './assistants.ts';
 import { answerIn, isCancelled, Meeting, unanswered } from './meeting.ts';
 import { digestOf, type ItipMessage, exceptionsMax, type SchedulingContext, taskOf } from './message.ts';
 import { decideBooking, takesFreeDates } from './rooms.ts';
@@ -38,6 +39,7 @@ interface Delivery extends WithTlsRequest {
   readonly mayCreate: boolean;
   /** True for a change that needs no attention, and so no item in the inbox. */
   readonly isQuiet: boolean;
+  readonly sendsNoMail?: boolean | undefined;
 }
 
 /** The messages that an account has had from one sender about one meeting. */
@@ -219,7 +221,9 @@ export async function receive(
       receipts: [...memo.value.receipts, receipt].slice(-receiptsMax),
       versions: applied.versions,
     };
-    await write(context, owner, { ...parts, memo: { ...memo, value } });
-    return { ...unchanged, queues: parts.tasks?.map(({ queue }) => queue) ?? [] };
+    const isNews = !delivery.isQuiet && !delivery.sendsNoMail && (isDirect || Boolean(parts.changes?.length));
+    const tasks = [...(parts.tasks ?? []), ...(isNews ? await tasksForAssistants(context, account, step) : [])];
+    await write(context, owner, { ...parts, tasks, memo: { ...memo, value } });
+    return { ...unchanged, queues: tasks.map(({ queue }) => queue) };
   });
 }

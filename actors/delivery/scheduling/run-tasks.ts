@@ -24,6 +24,7 @@ import {
 import { collectionsOf, type Task } from '../../user-data/collections/protocol.ts';
 import { formerOwnerAt, recordsOf } from '../routing/address-history.ts';
 import { type NoticeText, storeInInbox } from '../routing/server-notice.ts';
+import { tellAssistants } from './assistants.ts';
 import { groupOf } from './groups.ts';
 import { having, isServerScheduled, Meeting, mapPeople } from './meeting.ts';
 import { digestOf, type MeetingChange, type SchedulingContext, type TaskPayload, taskOf } from './message.ts';
@@ -130,6 +131,7 @@ async function deliverTo(
     sentBy: change.sentBy,
     mayCreate: notices.some(({ method }) => method === 'REQUEST'),
     isQuiet: notices.length === 0,
+    sendsNoMail: change.sendsNoMail,
   }).catch(refusalIn(run));
   if (received === null) return { address, status: 'failed', needsMail: true };
 
@@ -244,9 +246,9 @@ async function shareAnswers(run: Run, uid: string): Promise<void> {
   });
 }
 
-/** Null for the answers of other guests, which the next answer or update brings too. */
+/** Null for the answers of other guests, which the next answer or update brings too, and for an assistant's notice. */
 function abandonedNotice(payload: TaskPayload): ((phrases: Phrases) => NoticeText) | null {
-  if (payload.kind === 'shareAnswers') return null;
+  if (payload.kind === 'shareAnswers' || payload.kind === 'tellAssistants') return null;
   if (payload.kind === 'incoming')
     return ({ calendar }) => ({
       subject: calendar.notAppliedSubject,
@@ -279,9 +281,11 @@ async function runTask(run: Run, payload: TaskPayload): Promise<void> {
       return await mail(run, payload);
     case 'shareAnswers':
       return await shareAnswers(run, payload.uid);
+    case 'tellAssistants':
+      return await tellAssistants(context, account, id, payload);
     case 'incoming': {
       const { messageOfMail } = await import('./imip/incoming.ts');
-      const message = await messageOfMail(context, account, payload).catch(refusalIn(run));
+      const message = await messageOfMail(context, account, payload, id).catch(refusalIn(run));
       if (message === null) return;
 
       const delivery = { id, message, mayCreate: true, isDirect: false, isQuiet: false, ...tlsRequestOf(payload) };

@@ -6,7 +6,7 @@
  * `organiserOnly`, `meetingExists` or `roomTaken`.
  */
 import { dayMs } from '../../../runtime/base/durations.ts';
-import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import { fallback, type OperationError, refused } from '../../../runtime/base/errors.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { propertiesOf } from '../../mail/calendar/content-lines.ts';
 import { newProperty } from '../../mail/calendar/edit.ts';
@@ -23,6 +23,7 @@ import {
   type Task,
   type Viewer,
 } from '../../user-data/collections/protocol.ts';
+import { reportMasked } from './assistants.ts';
 import { withGroupMembers } from './groups.ts';
 import {
   addressOf,
@@ -125,6 +126,8 @@ function requireNoInbox({ collection }: Place): void {
     });
 }
 
+const isMaskedFor = (viewer: Viewer): boolean => viewer !== 'owner' && !viewer.seesPrivate;
+
 async function itemAt(
   { core, options }: SchedulingContext,
   { owner, viewer, collection, name }: Place,
@@ -134,7 +137,7 @@ async function itemAt(
     { kind: 'get', viewer, collection, names: [name], withText: true },
     options,
   );
-  if (viewer !== 'owner' && item?.facts.isPrivate)
+  if (isMaskedFor(viewer) && item?.facts.isPrivate)
     throw refused('notPermitted', { problem: 'The item is private.', fix: 'ask its owner to change it.' });
   return item;
 }
@@ -403,6 +406,9 @@ export async function saveItem(
     return isAsSent ? plan : { ...plan, saved: { ...plan.saved, etag: null } };
   });
 
+  // The page warns before it saves.
+  if (read.facts.isPrivate && isMaskedFor(viewer) && !request.isByServer && request.userAddress !== undefined)
+    await reportMasked(context, owner, request.userAddress).catch(fallback(null));
   await startTasks(context, owner, tasks);
   return { ...saved, ...reportOf(request, tasks) };
 }

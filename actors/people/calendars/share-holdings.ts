@@ -17,14 +17,14 @@ import {
   shareeOf,
   sharesOf,
 } from '../../user-data/collection-access/sharing.ts';
-import type { Collection, CollectionName } from '../../user-data/collections/protocol.ts';
+import { assistanceOf, type Collection, type CollectionName, type Grant } from '../../user-data/collections/protocol.ts';
 import { seesAddress } from '../../operations/calls/scope.ts';
 import { ask, query } from '../../operations/calls/directory.ts';
 import { rowsOf } from '../life-cycle/backed-up-rows.ts';
 import { type Account, type Ending, type Holding, keptById, runIfOn } from '../life-cycle/holding.ts';
 import { always, leftOut, onlyByUndelete, returns } from '../life-cycle/way-back.ts';
 import { isUndisturbed } from '../shared/undelete-steps.ts';
-import { accessOf, levelOf, roomLimits, wordings } from './share-levels.ts';
+import { accessOf, levelOf, rightsText, roomLimits, wordings } from './share-levels.ts';
 import type { PeopleContext } from '../context.ts';
 
 interface Found {
@@ -33,7 +33,7 @@ interface Found {
   readonly share: Omit<Share, 'displayName'>;
 }
 
-interface Saved extends Pick<Share, 'grantee' | 'right'> {
+interface Saved extends Grant {
   readonly ownerId: string;
   readonly collection: CollectionName;
 }
@@ -80,11 +80,13 @@ function endingOf({ owner, collection: { type, name }, share }: Found): Ending {
   const level = levelOf(share.right);
   const command = commandLine(`${word} share`, [owner.address, share.address, level], {
     [option]: name !== 'default' && name,
+    'meeting-mail': share.getsMail === true,
+    'private-events': share.seesPrivate === true,
   });
   return {
     effect: 'End the share.',
     ...(name === 'default' ? { undo: command } : { undo: 'Share it again.', fullUndo: command }),
-    undoRequests: [['calendar-share', { address: owner.address, type, collection: name, user: share.address, level }]],
+    undoRequests: [['calendar-share', { address: owner.address, type, collection: name, user: share.address, level, ...assistanceOf(share) }]],
   };
 }
 
@@ -104,8 +106,9 @@ async function shareAgain(
   context: PeopleContext,
   accountId: string,
   savedMs: number,
-  { ownerId, collection, grantee, right }: Saved,
+  { ownerId, collection, ...grant }: Saved,
 ): Promise<void> {
+  const { grantee } = grant;
   const access = accessOf(context);
   const owner = await accountById(access, ownerId);
   const sharee = owner && (await shareeOf(access, owner, grantee));
@@ -113,7 +116,7 @@ async function shareAgain(
 
   const otherId = ownerId === accountId ? /^account:(.+)/.exec(grantee)?.[1] : ownerId;
   if (otherId !== undefined && !(await isUndisturbed(context, otherId, savedMs))) return;
-  await setShare(access, owner, collection, { ...sharee, right }).catch(
+  await setShare(access, owner, collection, { ...sharee, ...grant }).catch(
     fallback(null, 'noSuchCollection', 'collectionLimit', 'tooManyShares'),
   );
 }
@@ -125,7 +128,7 @@ function stepsOf(find: Finder, otherSide: 'owner' | 'share'): Pick<Holding, 'lis
     list: async (context, account) =>
       (await visible(context, account)).map((found) => ({
         id: idOf(found),
-        label: `${found[otherSide].address} (${nounOf(found.collection)}, ${levelOf(found.share.right)})`,
+        label: `${found[otherSide].address} (${nounOf(found.collection)}, ${rightsText(levelOf(found.share.right), found.share)})`,
         ending: endingOf(found),
       })),
     async end(context, account, id) {
@@ -141,11 +144,12 @@ function stepsOf(find: Finder, otherSide: 'owner' | 'share'): Pick<Holding, 'lis
     },
     undelete: {
       save: async (context, account): Promise<Saved[]> =>
-        (await find(context, account)).map(({ owner, collection, share: { grantee, right } }) => ({
+        (await find(context, account)).map(({ owner, collection, share }) => ({
           ownerId: owner.accountId,
           collection,
-          grantee,
-          right,
+          grantee: share.grantee,
+          right: share.right,
+          ...assistanceOf(share),
         })),
       async run(context, { accountId, savedMs }, saved: readonly Saved[]) {
         for (const each of saved) await shareAgain(context, accountId, savedMs, each);

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { minuteMs } from '../../../runtime/base/durations.ts';
 import type { AccessContext } from '../../user-data/collection-access/people.ts';
-import type { Right } from '../../user-data/collections/protocol.ts';
+import type { Assistance, Right } from '../../user-data/collections/protocol.ts';
 import type { PeopleContext } from '../context.ts';
 
 export const roomLimits = {
@@ -18,6 +18,10 @@ export const wordings = {
 } as const;
 
 export const levelOf = (right: Right | 'owner'): string => (right === 'freeBusy' ? 'busy' : right);
+
+/** Such as `write, meeting mail`. */
+export const rightsText = (level: string, { getsMail, seesPrivate }: Assistance): string =>
+  [level, getsMail && 'meeting mail', seesPrivate && 'private events'].filter(Boolean).join(', ');
 
 export const accessOf = ({ core, clock, principal }: PeopleContext): AccessContext => ({
   core,

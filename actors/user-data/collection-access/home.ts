@@ -90,6 +90,10 @@ export const isInbox = ({ type, name }: CollectionName): boolean => type === 'ca
 const viewIdOf = ({ accountId }: Pick<User, 'accountId'>, { type, name }: CollectionName): string =>
   `${accountId}.${hash('sha256', `${type}/${name}`).slice(0, 16)}`;
 
+/** Other masks give other contents, which a client would not fetch under the same name. */
+export const sharedNameOf = (owner: User, collection: CollectionName, masks: Handle['masks']): string =>
+  `shared.${viewIdOf(owner, collection)}.${masks[0]}`;
+
 export const storedHomeOf = ({ core, options }: Asker, { mailboxId }: Pick<User, 'mailboxId'>): Promise<Home> =>
   core.query(collectionsOf(mailboxId), { kind: 'home', viewer: 'owner' }, options);
 
@@ -155,14 +159,14 @@ async function handlesOfOwner(context: AccessContext, visitor: Visitor, ownerId:
 
     // A shared mailbox has no other owner than the members who may write.
     const isCoOwner = asMember === 'write' && room === null;
-    const masks = right === undefined ? 'all' : isCoOwner ? 'none' : 'private';
+    const seesPrivate = grants.some((each) => each.seesPrivate);
+    const masks = right === undefined ? 'all' : isCoOwner || seesPrivate ? 'none' : 'private';
     const grantees = grants.map(({ grantee }) => grantee);
     const handle: Handle = {
       ...ownHandle(owner, stored),
-      // Other masks give other contents, which a client would not fetch under the same name.
-      name: `shared.${viewIdOf(owner, stored)}.${masks[0]}`,
+      name: sharedNameOf(owner, stored, masks),
       source: room === null ? 'shared' : 'room',
-      viewer: isCoOwner ? 'owner' : { grantees, atLeast: right === undefined ? 'read' : asMember },
+      viewer: isCoOwner ? 'owner' : { grantees, atLeast: right === undefined ? 'read' : asMember, ...(seesPrivate && { seesPrivate }) },
       right: right ?? 'read',
       masks,
     };

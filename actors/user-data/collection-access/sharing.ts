@@ -5,13 +5,18 @@
  */
 import { refused } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { requireFeature } from '../../../runtime/node/feature-check.ts';
 import { collectionDirectory, type ShareEntry } from '../../directory/collection-directory/protocol.ts';
 import { groups } from '../../directory/group/protocol.ts';
 import { domainOfAddress } from '../../mail/address.ts';
 import {
+  type Assistance,
+  assistanceOf,
+  assistantRights,
   type Collection,
   type CollectionName,
   collectionsOf,
+  type Grant,
   type Grantee,
   type Right,
 } from '../collections/protocol.ts';
@@ -35,9 +40,7 @@ export interface Sharee {
   readonly displayName: string;
 }
 
-export interface Share extends Sharee {
-  readonly right: Right;
-}
+export type Share = Sharee & Grant;
 
 const idOf = (grantee: Grantee): string => grantee.slice(grantee.indexOf(':') + 1);
 /** Every calendar starts with this grant. */
@@ -79,12 +82,24 @@ export async function sharesOf(context: Asker, owner: Owner, { grants }: Pick<Co
   return sharees.flatMap((sharee, at) => (sharee === null ? [] : { ...grants[at]!, ...sharee, ...hidden }));
 }
 
+/** @throws {OperationError} `badRights`, `featureOff` */
+export async function checkAssistant(context: Asker, { type }: CollectionName, grant: Grant): Promise<void> {
+  if (!assistantRights.some((name) => grant[name])) return;
+  if (type !== 'calendar' || grant.right !== 'write' || !grant.grantee.startsWith('account:'))
+    throw refused('badRights', {
+      problem: 'Only a person who may change a calendar can get its meeting mail or see its private events.',
+      fix: 'share the calendar with one account, at the level write.',
+    });
+
+  await requireFeature(context, '0.4.0');
+}
+
 /** Checks no permission. The right `none` ends the share. */
 export async function setShare(
   context: Asker,
   owner: Owner,
   { type, name }: CollectionName,
-  { grantee, address, right }: Omit<Share, 'displayName'>,
+  { grantee, address, right, ...further }: Omit<Share, 'displayName'>,
 ): Promise<void> {
   const { core, options } = context;
   const audience = grantee.startsWith('account:') ? idOf(grantee) : domainOfAddress(address);
@@ -97,7 +112,7 @@ export async function setShare(
   if (needsEntry({ grantee, right })) await core.ask(collectionDirectory, { kind: 'addShare', entry }, options);
   await core.ask(
     collectionsOf(owner.mailboxId),
-    { kind: 'grant', viewer: 'owner', collection: { type, name }, grantee, right },
+    { kind: 'grant', viewer: 'owner', collection: { type, name }, grantee, right, ...(right === 'write' && assistanceOf(further)) },
     options,
   );
 
@@ -113,7 +128,7 @@ export async function setShare(
 
 /** Wraps a change that has passed the checks. */
 type Recorder = (change: {
-  readonly sharee: Sharee;
+  readonly share: Share;
   readonly isRaised: boolean;
   readonly run: () => Promise<void>;
 }) => Promise<void>;
@@ -122,13 +137,15 @@ const ascending: readonly Right[] = ['none', 'freeBusy', 'read', 'write'];
 
 /**
  * Shares on behalf of the owner, who reaches the own domain, and those to whom an admin has given a right.
- * @throws {OperationError} `notPermitted`; `noSuchSharee`, which does not reveal whether the address exists in another domain
+ * @param assistance a right that it leaves out stays as it is, unless the person may no longer write
+ * @throws {OperationError} `notPermitted`, `badRights`; `noSuchSharee`, which does not reveal whether the address exists in another domain
  */
 export async function share(
   context: Asker,
   { source, owner, collection }: Handle,
   address: string,
   right: Right,
+  assistance: Assistance = {},
   record: Recorder = ({ run }) => run(),
 ): Promise<void> {
   if (source !== 'own')
@@ -140,8 +157,10 @@ export async function share(
   const sharee = await shareeAt(context, owner, address);
   const { collections } = await storedHomeOf(context, owner);
   const stored = collections.find(({ type, name }) => type === collection.type && name === collection.name);
-  const before = stored?.grants.find(({ grantee }) => grantee === sharee?.grantee)?.right ?? 'none';
-  if (before === right) return;
+  const grant = stored?.grants.find(({ grantee }) => grantee === sharee?.grantee);
+  const before = grant?.right ?? 'none';
+  const further = assistanceOf({ ...(right === 'write' && assistanceOf(grant)), ...assistance });
+  if (before === right && assistantRights.every((name) => further[name] === grant?.[name])) return;
   if (sharee === null || sharee.address === owner.address || (before === 'none' && !isSameDomain(owner, sharee))) {
     throw refused('noSuchSharee', {
       problem: `${JSON.stringify(address.slice(0, 320))} is not another account or a group in ${domainOfAddress(owner.address)}.`,
@@ -149,6 +168,10 @@ export async function share(
     });
   }
 
-  const isRaised = ascending.indexOf(right) > ascending.indexOf(before);
-  await record({ sharee, isRaised, run: () => setShare(context, owner, collection, { ...sharee, right }) });
+  const wanted = { ...sharee, right, ...further };
+  await checkAssistant(context, collection, wanted);
+
+  const isRaised =
+    ascending.indexOf(right) > ascending.indexOf(before) || assistantRights.some((name) => further[name] && !grant?.[name]);
+  await record({ share: wanted, isRaised, run: () => setShare(context, owner, collection, wanted) });
 }

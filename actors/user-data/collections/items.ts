@@ -15,7 +15,7 @@ import {
 } from './codes.ts';
 import { checkFeedSpace } from './feeds.ts';
 import { noteChange } from './life-cycle.ts';
-import { isInbox, openCollection, requireName, saveCollection } from './open-collection.ts';
+import { isInbox, openCollection, requireName, saveCollection, seesPrivate } from './open-collection.ts';
 import { type Change, collectionLimits, type CollectionsAnswers } from './protocol.ts';
 import {
   type CollectionRow,
@@ -55,7 +55,7 @@ function applyChange(turn: Turn, { viewer, isRefresh }: Command<'write'>, change
   if (collection.isFeed !== isRefresh) throw feedIsReadOnly();
 
   const stored = turn.get<ItemRow>(itemKey(collection.id, digestOf(turn, name)));
-  if (viewer !== 'owner' && stored?.facts.isPrivate === true) throw privateItem();
+  if (stored?.facts.isPrivate === true && !seesPrivate(turn, collection, viewer)) throw privateItem();
   if (ifEtag !== undefined && ifEtag !== (stored?.etag ?? null)) throw itemChanged(name);
   if (change.kind === 'put') checkPut(turn, collection, change, stored);
   else if (stored === undefined) throw noSuchItem(name);

@@ -26,7 +26,7 @@ import {
   requireName,
   saveCollection,
 } from './open-collection.ts';
-import { collectionLimits, type Properties, type PropertyChanges } from './protocol.ts';
+import { assistanceOf, collectionLimits, type Properties, type PropertyChanges } from './protocol.ts';
 import {
   collectionKey,
   type CollectionRow,
@@ -103,7 +103,7 @@ export function grant(turn: Turn, command: Command<'grant'>): null {
   if (collection.isFeed) throw feedIsReadOnly();
 
   const grants = detailsOf(turn, collection).grants.filter((each) => each.grantee !== grantee);
-  if (right !== 'none') grants.push({ grantee, right });
+  if (right !== 'none') grants.push({ grantee, right, ...assistanceOf(command) });
   if (grants.length > collectionLimits.grants) {
     throw collectionLimit(collectionLimits.grants, 'shares of one calendar or address book', 'share it with a group.');
   }

@@ -77,6 +77,10 @@ export function rightOf(view: View, collection: CollectionRow, viewer: Viewer): 
   return highest;
 }
 
+export const seesPrivate = (view: View, collection: CollectionRow, viewer: Viewer): boolean =>
+  viewer === 'owner' ||
+  detailsOf(view, collection).grants.some((each) => each.seesPrivate && viewer.grantees.includes(each.grantee));
+
 export const allows = (right: Access, needed: Access): boolean => ranks[right] >= ranks[needed];
 
 /** @throws {OperationError} `noSuchCollection`, `notPermitted` */

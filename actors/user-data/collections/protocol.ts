@@ -60,9 +60,24 @@ export type Viewer =
       readonly grantees: readonly Grantee[];
       /** A right that needs no grant, such as that of a member of a shared mailbox. */
       readonly atLeast?: Right;
+      /** The caller has found a grant with `seesPrivate`. A write checks the grant itself. */
+      readonly seesPrivate?: true;
     };
 
 export type Grantee = `account:${string}` | `group:${string}` | `link:${string}` | 'colleagues';
+
+/** The further rights of an assistant: an account that may write to a calendar. They need the level 0.4.0. */
+export const assistantRights = ['getsMail', 'seesPrivate'] as const;
+export type Assistance = { readonly [Name in (typeof assistantRights)[number]]?: boolean | undefined };
+
+/** Returns only the rights that are given, as they are stored. */
+export const assistanceOf = (source: Assistance | undefined): Assistance =>
+  Object.fromEntries(assistantRights.filter((name) => source?.[name]).map((name) => [name, true]));
+
+export interface Grant extends Assistance {
+  readonly grantee: Grantee;
+  readonly right: Right;
+}
 
 export interface CollectionName {
   readonly type: CollectionType;
@@ -82,7 +97,7 @@ export interface Collection extends CollectionName {
   readonly itemCount: number;
   readonly right: Right | 'owner';
   /** Empty unless the viewer is the owner. */
-  readonly grants: readonly { readonly grantee: Grantee; readonly right: Right }[];
+  readonly grants: readonly Grant[];
   /** Only a subscribed calendar has it, and only its owner sees one. */
   readonly feed?: FeedStatus;
 }
@@ -181,7 +196,7 @@ export type CollectionsCommand =
     })
   | (InCollection & { readonly kind: 'setProperties'; readonly changes: PropertyChanges })
   | (InCollection & { readonly kind: 'removeCollection' })
-  | (InCollection & { readonly kind: 'grant'; readonly grantee: Grantee; readonly right: Right })
+  | (InCollection & Grant & { readonly kind: 'grant' })
   /** Stores this account's own name, colour or order for a collection of another. `id` is the caller's choice. */
   | { readonly kind: 'setView'; readonly id: string; readonly changes: PropertyChanges }
   /** A `write` that only changes an address. It also runs over the quota and on a full disk. */

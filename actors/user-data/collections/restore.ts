@@ -14,7 +14,7 @@ import { domainOfAddress } from '../../mail/address.ts';
 import { accountOf, accountTimer, changeAccount } from './account-row.ts';
 import { restoreAlarms } from './alarms.ts';
 import { allows } from './open-collection.ts';
-import type { Task } from './protocol.ts';
+import { assistantRights, type Grant, type Task } from './protocol.ts';
 import { rebuildCollections } from './rebuild.ts';
 import { type CollectionRow, detailsKey, type DetailsRow, headKey, type HeadRow } from './rows.ts';
 import { withNewEpoch } from './tokens.ts';
@@ -26,15 +26,26 @@ const expiryDelayMs = 7 * dayMs;
 const laterGrants = (later: LaterRows, collectionId: number): DetailsRow['grants'] =>
   later.get<DetailsRow>(detailsKey(collectionId))?.grants ?? [{ grantee: 'colleagues', right: 'freeBusy' }];
 
+/** Returns the rights that both grants give. That is the first grant itself if it gives no more than the other. */
+function commonGrant(grant: Grant, other: Grant | undefined): Grant {
+  const { grantee } = grant;
+  if (other === undefined || !allows(other.right, grant.right)) return other ?? { grantee, right: 'none' };
+  if (assistantRights.every((name) => other[name] || !grant[name])) return grant;
+
+  const kept = assistantRights.filter((name) => other[name] && grant[name]);
+  return { grantee, right: grant.right, ...Object.fromEntries(kept.map((name) => [name, true])) };
+}
+
+const laterGrant = (later: LaterRows, collectionId: number, grant: Grant): Grant =>
+  commonGrant(grant, laterGrants(later, collectionId).find(({ grantee }) => grantee === grant.grantee));
+
 /** Ends or lowers the grants that the newer backup lacks, and returns their number. */
 async function restrictGrants(actor: RestoredActor, later: LaterActor): Promise<number> {
   let count = 0;
   for await (const { key, value } of actor.rows<DetailsRow>(['d'])) {
-    const newer = laterGrants(later, Number(key[1]));
-    const grants = value.grants.flatMap((grant) => {
-      const now = newer.find(({ grantee }) => grantee === grant.grantee);
-      return now !== undefined && allows(now.right, grant.right) ? grant : (now ?? []);
-    });
+    const grants = value.grants
+      .map((grant) => laterGrant(later, Number(key[1]), grant))
+      .filter(({ right }) => right !== 'none');
 
     const changed = value.grants.filter((grant) => !grants.includes(grant)).length;
     if (changed > 0) actor.put(key, { ...value, grants } satisfies DetailsRow);
@@ -53,11 +64,11 @@ async function* givenBackShares(
     const { id, type, name } = collection;
     const [word, noun, option] =
       type === 'calendar' ? ['calendar', 'calendar', 'calendar'] : ['contacts', 'address book', 'book'];
-    const newer = laterGrants(later, id);
-    for (const { grantee, right } of actor.get<DetailsRow>(detailsKey(id))?.grants ?? []) {
-      const left = newer.find((each) => each.grantee === grantee)?.right ?? 'none';
-      if (allows(left, right)) continue;
+    for (const grant of actor.get<DetailsRow>(detailsKey(id))?.grants ?? []) {
+      const remaining = laterGrant(later, id, grant);
+      if (remaining === grant) continue;
 
+      const { grantee, right: left, getsMail = false, seesPrivate = false } = remaining;
       if (grantee.startsWith('link:')) {
         const text = `${owner}: a revoked link to the calendar ${name} works.`;
         yield { kind: 'calendarLink', text, command: commandLine('calendar unlink', [owner], { calendar: name }) };
@@ -70,7 +81,7 @@ async function* givenBackShares(
       const command =
         left === 'none'
           ? commandLine(`${word} unshare`, [owner, user], { [option]: name })
-          : commandLine(`${word} share`, [owner, user, left === 'freeBusy' ? 'busy' : left], { [option]: name });
+          : commandLine(`${word} share`, [owner, user, left === 'freeBusy' ? 'busy' : left], { [option]: name, 'meeting-mail': getsMail, 'private-events': seesPrivate });
       yield { kind: 'calendarShare', text: `${owner}: ${user} has withdrawn rights on the ${noun} ${name}.`, command };
     }
   }

@@ -3,13 +3,14 @@ import { z } from 'zod';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { commandLine } from '../../../../runtime/cli/advice.ts';
+import type { Phrases } from '../../../base/notice-language.ts';
 import { type AccountFacts, accounts } from '../../../directory/account/protocol.ts';
 import { domainOfAddress } from '../../../mail/address.ts';
 import { type Handle, homeOf, isInbox, setHidden, storedHomeOf } from '../../../user-data/collection-access/home.ts';
 import { createLink, linksOf, revokeLink } from '../../../user-data/collection-access/links.ts';
 import { collectionsCalled, titleOf } from '../../../user-data/collection-access/properties.ts';
-import { type Owner, setShare, type Sharee, shareeAt, sharesOf } from '../../../user-data/collection-access/sharing.ts';
-import type { Collection, CollectionType, Right } from '../../../user-data/collections/protocol.ts';
+import { checkAssistant, type Owner, setShare, type Sharee, shareeAt, sharesOf } from '../../../user-data/collection-access/sharing.ts';
+import { type Assistance, assistanceOf, assistantRights, type Collection, type CollectionType, type Right } from '../../../user-data/collections/protocol.ts';
 import { accountDomains, seesAddress } from '../../../operations/calls/scope.ts';
 import { byAccount } from '../../endpoints/access.ts';
 import { type AdminContext, adminRow } from '../../endpoints/admin-context.ts';
@@ -82,7 +83,7 @@ export interface ListedCollection {
   readonly items: number;
   readonly isHidden: boolean;
   /** `user` is null in a domain that the caller may not see. */
-  readonly shares: readonly { readonly user: string | null; readonly level: string }[];
+  readonly shares: readonly (Assistance & { readonly user: string | null; readonly level: string })[];
   /** The level of its secret link. */
   readonly link: string | null;
 }
@@ -100,6 +101,7 @@ async function listed(context: AdminContext, handle: Handle): Promise<ListedColl
     shares: shares.map((each) => ({
       user: seesAddress(context.caller, each.address) ? each.address : null,
       level: levelOf(each.right),
+      ...assistanceOf(each),
     })),
     link: link === undefined ? null : levelOf(link.right),
   };
@@ -126,8 +128,8 @@ export const calendarShare = adminRow({
   permission: 'mail.read',
   summary: 'Share a calendar or address book with an account or a group',
   since: '0.3.0',
-  args: z.strictObject({ ...ofType, collection: oneCollection, user, level: z.string().max(20) }),
-  auditFields: ['type', 'user', 'level'],
+  args: z.strictObject({ ...ofType, collection: oneCollection, user, level: z.string().max(20), getsMail: z.boolean().optional(), seesPrivate: z.boolean().optional() }),
+  auditFields: ['type', 'user', 'level', ...assistantRights],
   access: {
     ...byBoth,
     also: [{ permission: 'account.write' }, { permission: 'mail.write', when: ({ level }) => level === 'write' }],
@@ -136,6 +138,10 @@ export const calendarShare = adminRow({
         address: args.address,
         act: ({ acts }) => acts.share[args.type](args.address, args.user),
       },
+      ...assistantRights.filter((name) => args[name]).map((name) => ({
+        address: args.address,
+        act: ({ acts }: Phrases) => acts.assist[name](args.user, args.address),
+      })),
     ],
   },
   async run(context, { type, level, ...args }) {
@@ -153,8 +159,10 @@ export const calendarShare = adminRow({
       throw refused('noSuchSharee', { problem: `${args.user} is the owner.`, fix: 'name another account.' });
 
     const [collection] = await collectionsNamed(context, owner, type, args.collection);
-    await setShare(accessOf(context), owner, collection!, { ...sharee, right });
-    return { address: owner.address, name: titleOf(collection!), user: sharee.address, level };
+    const share = { ...sharee, right, ...assistanceOf(args) };
+    await checkAssistant(accessOf(context), collection!, share);
+    await setShare(accessOf(context), owner, collection!, share);
+    return { address: owner.address, name: titleOf(collection!), user: sharee.address, level, ...assistanceOf(args) };
   },
 });
 

@@ -2,7 +2,7 @@
 import type { CliRow } from '../../../../runtime/cli/cli-row.ts';
 import { commandFor } from '../../../../runtime/cli/endpoint-calls.ts';
 import { formatCount, formatPlural, visibleText } from '../../../../runtime/cli/units.ts';
-import type { CollectionType } from '../../../user-data/collections/protocol.ts';
+import { assistanceOf, type CollectionType } from '../../../user-data/collections/protocol.ts';
 import {
   calendarHide,
   calendarLink,
@@ -12,7 +12,7 @@ import {
   calendarUnshare,
   type ListedCollection,
 } from './share-admin.ts';
-import { wordings } from '../../../people/calendars/share-levels.ts';
+import { rightsText, wordings } from '../../../people/calendars/share-levels.ts';
 
 const address = { name: '<address>', summary: 'an account, a shared mailbox or a room' };
 const user = { name: '<user>', summary: 'an account, a group, or @DOMAIN for all colleagues' };
@@ -24,7 +24,7 @@ const optionOf = (type: CollectionType, byDefault: string) => ({
 
 const sharesText = ({ shares, link }: ListedCollection): string =>
   [
-    ...shares.map((share) => `${share.user ?? 'another domain'} (${share.level})`),
+    ...shares.map((share) => `${share.user ?? 'another domain'} (${rightsText(share.level, share)})`),
     ...(link === null ? [] : [`link (${link})`]),
   ].join(', ');
 
@@ -54,14 +54,19 @@ function listOf(type: CollectionType): CliRow {
   };
 }
 
+const assistantOptions = [
+  { flags: '--meeting-mail', summary: "with write: tell the user of the owner's invitations, updates and answers" },
+  { flags: '--private-events', summary: 'with write: let the user see and change private events' },
+];
+
 function shareOf(type: CollectionType): CliRow {
   const { word, noun, option } = wordings[type];
   return commandFor(calendarShare, {
     name: `${word} share`,
     summary: `Share one ${noun} with an account or a group`,
-    details: 'The level replaces the previous one. A group stands for its present members in its own domain.',
+    details: 'It replaces the previous rights. A group stands for its present members in its own domain.',
     args: [address, user, { name: '<level>', summary: type === 'calendar' ? 'busy, read or write' : 'read or write' }],
-    options: [optionOf(type, `the main ${noun}`)],
+    options: [optionOf(type, `the main ${noun}`), ...(type === 'calendar' ? assistantOptions : [])],
     examples: [
       `ringpost ${word} share ann@example.org bob@example.org read`,
       `ringpost ${word} share ann@example.org sales@example.org write --${option} Fairs`,
@@ -72,9 +77,10 @@ function shareOf(type: CollectionType): CliRow {
       collection: input.option(option) ?? 'default',
       user: input.argument('user'),
       level: input.argument('level'),
+      ...(type === 'calendar' && assistanceOf({ getsMail: input.flag('meeting-mail'), seesPrivate: input.flag('private-events') })),
     }),
     text: (made) =>
-      `Shared the ${noun} "${visibleText(made.name)}" of ${made.address} with ${made.user} (${made.level}).`,
+      `Shared the ${noun} "${visibleText(made.name)}" of ${made.address} with ${made.user} (${rightsText(made.level, made)}).`,
   });
 }
 

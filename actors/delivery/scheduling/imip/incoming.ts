@@ -14,6 +14,7 @@ import { parameterOf as mimeParameterOf } from '../../../mail/mime/parameters.ts
 import { structureOf } from '../../../mail/mime/read-structure.ts';
 import { accountAt, areColleagues, partyAt, roomOf } from '../../../user-data/collection-access/people.ts';
 import type { DeliveredMail } from '../../../user-data/collections/protocol.ts';
+import { noticeFor, tellAssistants } from '../assistants.ts';
 import { addressOf, having, Meeting, mapPeople, unanswered, withLine } from '../meeting.ts';
 import { attendeesMax, type ItipMessage, type Method, type SchedulingContext } from '../message.ts';
 import { attendingAddress, copyOf } from '../stored.ts';
@@ -104,6 +105,7 @@ export async function messageOfMail(
   context: SchedulingContext,
   account: AccountFacts,
   mail: DeliveredMail,
+  taskId: string,
 ): Promise<ItipMessage | null> {
   const read = readScheduling(await context.core.readBody(mail.bodyHash));
   if (read === null) return null;
@@ -118,7 +120,10 @@ export async function messageOfMail(
   });
   if (method === 'REPLY') return stored.isEmpty ? null : messageOf(author, sent);
   if (!(await speaksForOrganiser(context, author, sent, stored))) return null;
-  if (stored.isEmpty && !(await isKnown(context, account, author))) return null;
+  if (stored.isEmpty && !(await isKnown(context, account, author))) {
+    await tellAssistants(context, account, taskId, noticeFor(messageOf(author, sent), undefined));
+    return null;
+  }
 
   const meeting = withGoogleSender(sent, author);
   if ((await attendingAddress(context, account, sent)) !== undefined) return messageOf(sent.organiser, meeting);

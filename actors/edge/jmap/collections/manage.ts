@@ -12,7 +12,7 @@ import { isDirectoryOn } from '../../../user-data/collection-access/people.ts';
 import { displayName, xmlText } from '../../../user-data/collection-access/properties.ts';
 import { isDefaultGrant, sharesOf } from '../../../user-data/collection-access/sharing.ts';
 import { colorProperty } from '../../../user-data/collection-import/store-batch.ts';
-import { collectionsOf } from '../../../user-data/collections/protocol.ts';
+import { assistanceOf, collectionsOf } from '../../../user-data/collections/protocol.ts';
 import { keepDeletedKey } from '../../../user-data/mailbox/protocol.ts';
 import { untickedProperty } from '../calendar/collections.ts';
 import { type CollectionContext, placeOf, requireHandle } from '../calendar/context.ts';
@@ -37,7 +37,7 @@ const setArguments = collectionRef.extend({
 const removeArguments = collectionRef.extend({ cancelsMeetings: z.boolean() });
 const level = z.enum(['none', 'freeBusy', 'read', 'write']);
 const shareArguments = collectionRef.extend({
-  change: z.strictObject({ email: z.string().max(320), level }).optional(),
+  change: z.strictObject({ email: z.string().max(320), level, getsMail: z.boolean().optional(), seesPrivate: z.boolean().optional() }).optional(),
 });
 const linkArguments = z.strictObject({ id: idText, level: level.exclude(['write']) });
 
@@ -140,7 +140,7 @@ export async function shareCollection(context: CollectionContext, args: Argument
       throw invalidArguments('An address book has no busy times. Use "read" or "write".');
 
     await context.call.recheck();
-    await shareOwn(withCaller(context), await requireOwnContent(context, ref), change.email, change.level);
+    await shareOwn(withCaller(context), await requireOwnContent(context, ref), change.email, change.level, change);
   }
 
   const handle = await requireOwnContent(context, ref);
@@ -152,6 +152,7 @@ export async function shareCollection(context: CollectionContext, args: Argument
       name: each.displayName,
       level: each.right,
       isGroup: each.grantee.startsWith('group:'),
+      ...assistanceOf(each),
     }));
   return { shares, hasColleagues, link: (linksOf(handle)[0]?.right ?? 'none') as LinkLevel };
 }

@@ -6,9 +6,16 @@ export type CollectionRef = Pick<CollectionInfo, 'type' | 'id'>;
 export type ShareLevel = 'none' | 'freeBusy' | 'read' | 'write';
 export type LinkLevel = Exclude<ShareLevel, 'write'>;
 
+/** The further rights of one person who may write to a calendar. */
+export interface AssistantRights {
+  /** The person is told of the owner's invitations, updates, cancellations and answers. */
+  readonly getsMail?: boolean | undefined;
+  readonly seesPrivate?: boolean | undefined;
+}
+
 export interface Sharing {
   /** `@domain` stands for all colleagues. */
-  readonly shares: readonly (Person & { readonly level: ShareLevel; readonly isGroup: boolean })[];
+  readonly shares: readonly (Person & AssistantRights & { readonly level: ShareLevel; readonly isGroup: boolean })[];
   /** False if the accounts of a domain are unrelated, so that a share with `@domain` has no effect. */
   readonly hasColleagues: boolean;
   readonly link: LinkLevel;
@@ -75,9 +82,9 @@ export interface CollectionMethods {
     args: CollectionRef & { readonly cancelsMeetings: boolean };
     result: { readonly cancelled: number; readonly isDone: boolean };
   };
-  /** Without a change, it only reads. */
+  /** Without a change, it only reads. An assistant's right that a change leaves out stays while the level is `write`. */
   'Collection/share': {
-    args: CollectionRef & { readonly change?: { readonly email: string; readonly level: ShareLevel } };
+    args: CollectionRef & { readonly change?: AssistantRights & { readonly email: string; readonly level: ShareLevel } };
     result: Sharing;
   };
   /** Replaces or revokes the secret link of a calendar. */

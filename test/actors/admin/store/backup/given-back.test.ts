@@ -38,6 +38,7 @@ void test('it lists each kind, omits what it has carried over, and every command
     'account away robbed@ --until 2099-01-01 --deputy ann@ --access',
     'calendar link robbed@',
     'calendar share ann@ bob@ write',
+    'calendar share bob@ ann@ write --meeting-mail --private-events',
     'shared grant ann@ left@ read',
     'shared grant ann@ bob@ write',
     'group create team@ ann@ bob@ --owner bob@',
@@ -70,6 +71,7 @@ void test('it lists each kind, omits what it has carried over, and every command
     'account rename old@ new@',
     'account secure robbed@',
     'calendar share ann@ bob@ read',
+    'calendar share bob@ ann@ write --meeting-mail',
     'contacts unshare ann@ team@',
     'shared grant ann@ bob@ read',
     'shared grant ann@ bob@ none --folder Sent',
@@ -103,6 +105,7 @@ void test('it lists each kind, omits what it has carried over, and every command
     'absence appPassword calendarLink calendarShare forward legalHold operatorRights operatorToken password pgpKey ' +
     'script sendAs share signIn token';
   assert.deepEqual(kindsOf(exact.givenBack.items), `${notCarried} ${carried}`.split(' ').sort());
+  assert.match(JSON.stringify(exact.givenBack), /share bob@example.org ann@example.org write [^"]*--meeting-mail"/);
   assert.deepEqual([exact.comparedWith, exact.carriedOver, exact.undone], [null, [], []]);
 
   const repository = await repositoryAt(target);
