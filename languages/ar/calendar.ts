@@ -338,6 +338,7 @@ export const calendar: Pages = {
       cancelling: 'جارٍ إلغاء الاجتماعات…',
       done: (title) => `تم حذف «${title}».`,
     },
+    birthdays: { title: 'أعياد الميلاد', add: 'أعياد ميلاد جهات اتصالي', remove: 'إيقاف' },
     feed: {
       title: 'الاشتراك عبر رابط',
       url: 'عنوان التقويم',

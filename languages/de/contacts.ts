@@ -103,6 +103,7 @@ export const contacts: Pages = {
       cancelling: 'Besprechungen werden abgesagt…',
       done: (title) => `„${title}“ gelöscht.`,
     },
+    birthdays: { title: 'Geburtstage', add: 'Geburtstage meiner Kontakte', remove: 'Ausschalten' },
     feed: {
       title: 'Per URL abonnieren',
       url: 'Adresse des Kalenders',

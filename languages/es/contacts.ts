@@ -97,6 +97,7 @@ export const contacts: Pages = {
       cancelling: 'Cancelando reuniones…',
       done: (title) => `Se eliminó “${title}”.`,
     },
+    birthdays: { title: 'Cumpleaños', add: 'Cumpleaños de mis contactos', remove: 'Desactivar' },
     feed: {
       title: 'Suscribirse por URL',
       url: 'Dirección del calendario',

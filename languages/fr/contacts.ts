@@ -99,6 +99,7 @@ export const contacts: Pages = {
       cancelling: 'Annulation des réunions…',
       done: (title) => `«\u00a0${title}\u00a0» a été supprimé.`,
     },
+    birthdays: { title: 'Anniversaires', add: 'Anniversaires de mes contacts', remove: 'Désactiver' },
     feed: {
       title: 'S’abonner par URL',
       url: 'Adresse de l’agenda',

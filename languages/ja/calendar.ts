@@ -321,6 +321,7 @@ export const calendar: Pages = {
       cancelling: '会議をキャンセル中…',
       done: (title) => `「${title}」を削除しました。`,
     },
+    birthdays: { title: '誕生日', add: '連絡先の誕生日', remove: 'オフにする' },
     feed: {
       title: 'URLで購読',
       url: 'カレンダーのURL',

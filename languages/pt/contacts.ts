@@ -96,6 +96,7 @@ export const contacts: Pages = {
       cancelling: 'Cancelando reuniões…',
       done: (title) => `Você excluiu “${title}”.`,
     },
+    birthdays: { title: 'Aniversários', add: 'Aniversários dos meus contatos', remove: 'Desativar' },
     feed: {
       title: 'Inscrever-se por URL',
       url: 'Endereço do calendário',

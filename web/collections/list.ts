@@ -6,7 +6,7 @@ import type { CollectionFields } from '../../actors/edge/jmap/collections/shapes
 import { locale } from '../common/language.ts';
 import { toast } from '../common/toast.ts';
 import { attempt, IconButton, Menu, type MenuItems } from '../mail/controls.ts';
-import { colourOf, titleOf } from './labels.ts';
+import { colourOf, palette, titleOf } from './labels.ts';
 import { type Closable, type ListProps, manage, openDialog } from './parts.ts';
 import { words } from './words.ts';
 
@@ -27,6 +27,8 @@ const dialogs = {
 type RowProps = ListProps & { readonly collection: CollectionInfo };
 
 const isOwn = ({ source, feed }: CollectionInfo): boolean => source === 'own' && feed === undefined;
+
+const isBirthdays = ({ feed }: CollectionInfo): boolean => feed?.url === 'urn:ringpost:birthdays';
 
 const opener =
   <Props extends ListProps>(props: Props, load: () => Promise<ComponentType<NoInfer<Props> & Closable>>) =>
@@ -60,9 +62,15 @@ export function CollectionList(props: ListProps): VNode<any> {
     { label: text.recover, icon: 'restore', run: opener(props, dialogs.recover) },
     { label: words.phone.title, icon: 'more', run: opener(props, dialogs.phone) },
   ];
+  const addBirthdays = async (): Promise<void> => {
+    await manage('Collection/addBirthdays', { title: words.birthdays.title, colour: palette.pink });
+    await props.onChange();
+  };
   const sources: MenuItems = [
     { label: text.browse, icon: 'users', run: opener(props, dialogs.browse) },
     type === 'calendar' && { label: words.feed.title, icon: 'link', run: opener(props, dialogs.subscribe) },
+    type === 'calendar' &&
+      !collections.some(isBirthdays) && { label: words.birthdays.add, icon: 'user', run: addBirthdays },
   ];
   return h(
     'div',
@@ -134,10 +142,16 @@ function menuOf(props: RowProps): MenuItems {
     toast(text.hidden(titleOf(collection)), { action });
   };
 
+  const turnOff = async (): Promise<void> => {
+    await manage('Collection/remove', { type, id: collection.id, cancelsMeetings: false });
+    await onChange();
+  };
+
+  const isSubscribed = collection.feed !== undefined && !isBirthdays(collection);
   return [
     { label: text.showOnly, icon: 'filter', run: showOnly },
     { label: type === 'calendar' ? text.edit : text.rename, icon: 'compose', run: opener(props, dialogs.edit) },
-    collection.feed && { label: words.feed.details, icon: 'link', run: opener(props, dialogs.subscription) },
+    isSubscribed && { label: words.feed.details, icon: 'link', run: opener(props, dialogs.subscription) },
     isOwn(collection) && { label: text.share, icon: 'users', run: opener(props, dialogs.share) },
     { label: text.export, icon: 'download', run: opener(props, dialogs.export) },
     isOwn(collection) &&
@@ -147,7 +161,8 @@ function menuOf(props: RowProps): MenuItems {
         isDanger: true,
         run: opener(props, dialogs.remove),
       },
-    collection.feed && { label: words.feed.end, icon: 'close', run: opener(props, dialogs.unsubscribe) },
+    isBirthdays(collection) && { label: words.birthdays.remove, icon: 'close', run: turnOff },
+    isSubscribed && { label: words.feed.end, icon: 'close', run: opener(props, dialogs.unsubscribe) },
     collection.source !== 'own' && { label: text.hide, icon: 'close', run: hide },
   ];
 }

@@ -94,6 +94,7 @@ export const words = translated('collections', {
     cancelling: 'Cancelling meetings…',
     done: (title: string) => `Deleted “${title}”.`,
   },
+  birthdays: { title: 'Birthdays', add: 'Birthdays of my contacts', remove: 'Turn off' },
   feed: {
     title: 'Subscribe by URL',
     url: 'Address of the calendar',
@@ -120,7 +121,7 @@ export const words = translated('collections', {
     who: 'Who has access',
     everyone: (domain: string) => `Everyone at ${domain}`,
     group: (address: string) => `Group · ${address}`,
-assistant: { getsMail: 'Gets my meeting mail', seesPrivate: 'Sees private events' },
+    assistant: { getsMail: 'Gets my meeting mail', seesPrivate: 'Sees private events' },
     levelOf: (name: string) => `Access of ${name}`,
     privacy: 'Private events show only their time. People who can make changes also invite and answer in your name.',
     saved: 'Saved.',

@@ -5,7 +5,7 @@ import { LiveSettings } from '../../base/live-settings.ts';
 import type { SchedulingContext } from '../../delivery/scheduling/message.ts';
 import type { TimedRunner } from '../../delivery/scheduling/run-tasks.ts';
 import { accountOfMailbox } from '../../user-data/collection-access/people.ts';
-import type { FeedTask, TimedTask } from '../../user-data/collections/protocol.ts';
+import { birthdayCalendar, type FeedTask, type TimedTask } from '../../user-data/collections/protocol.ts';
 import { addressGuards, type PosterOptions, PushPoster } from '../jmap/push/poster.ts';
 import { vapidKeyOf } from '../jmap/push/web-push.ts';
 import { findReminders, sendReminder } from './reminders.ts';
@@ -24,6 +24,9 @@ export function timedRunner(context: SchedulingContext, network: Pick<PosterOpti
     (created ??= new PushPoster({ ...context, ...network }, await vapidKeyOf(context.core, context.random), signal));
 
   const refresh = async (mailboxId: string, task: FeedTask): Promise<void> => {
+    if (task.name === birthdayCalendar.name)
+      return await (await import('./birthdays.ts')).refreshBirthdays(context, mailboxId, task);
+
     const { refreshFeed } = await import('./refresh-feed.ts');
     const release = await new Promise<() => void>((resolve) =>
       refreshes.request(mailboxId, (given) => resolve(given!)),

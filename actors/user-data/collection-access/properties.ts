@@ -1,4 +1,5 @@
 /** The properties of a collection that the server itself reads or writes. They are stored as XML content. */
+import { xmlElement } from '../../../runtime/xml/writer.ts';
 import type { FloatingZone } from '../../mail/calendar/occurrences.ts';
 import type { Collection } from '../collections/protocol.ts';
 
@@ -7,6 +8,8 @@ type Described = Pick<Collection, 'properties'>;
 const calDav = '{urn:ietf:params:xml:ns:caldav}';
 export const displayName = '{DAV:}displayname';
 export const transparency = `${calDav}schedule-calendar-transp`;
+/** RFC 6638 §9.1 */
+export const neverBusy = { [transparency]: xmlElement('transparent', '', { xmlns: calDav.slice(1, -1) }) };
 
 const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", '#13': '\r' };
 

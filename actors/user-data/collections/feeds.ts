@@ -10,8 +10,8 @@ import { accountOf } from './account-row.ts';
 import { collectionLimit, noSuchCollection } from './codes.ts';
 import { allCollections, findCollection } from './open-collection.ts';
 import type { CollectionRow, Command } from './rows.ts';
-import { addTimedTask } from './tasks.ts';
-import { feedLimits, type FeedStatus, type Validators } from './timed-protocol.ts';
+import { addTimedTask, isWaiting } from './tasks.ts';
+import { birthdayCalendar, feedLimits, type FeedStatus, type Validators } from './timed-protocol.ts';
 import { nextSeq } from './tokens.ts';
 
 interface FeedRow extends FeedStatus {
@@ -34,6 +34,9 @@ const unfetched: FeedRow = {
   startedMs: 0,
   pauseMs: 0,
 };
+
+/** A burst of changed contacts shares one refresh. */
+const birthdaysPauseMs = 5_000;
 
 const feedsOf = (view: View): CollectionRow[] => allCollections(view).filter(({ isFeed }) => isFeed);
 const rowOf = (view: View, id: number): FeedRow => view.get<FeedRow>(feedKey(id)) ?? unfetched;
@@ -69,6 +72,12 @@ export function checkFeedSpace(view: View): void {
 export const refreshFeed = (turn: Turn, { name }: Command<'refreshFeed'>): null =>
   changeFeed(turn, idOf(turn, name), { pauseMs: feedLimits.pauseMsMin, validators: {} });
 
+export function noteContactChange(turn: Turn): void {
+  const calendar = findCollection(turn, birthdayCalendar);
+  if (calendar?.isFeed && rowOf(turn, calendar.id).pauseMs > birthdaysPauseMs)
+    changeFeed(turn, calendar.id, { pauseMs: birthdaysPauseMs });
+}
+
 export function settleFeed(turn: Turn, { name, validators, error }: Command<'settleFeed'>): null {
   const id = idOf(turn, name);
   nextSeq(turn);
@@ -89,8 +98,12 @@ export function startRefreshes(turn: Turn): void {
     // A start far in the future was dated by a wrong clock.
     if (Math.abs(turn.nowMs - row.startedMs) < row.pauseMs) return row.startedMs + row.pauseMs;
 
+    // A refresh that is running may have read the contacts before their last change.
+    const queue = name === birthdayCalendar.name ? 'birthdays' : 'feeds';
+    if (queue === 'birthdays' && isWaiting(turn, `feed ${id}`)) return turn.nowMs + birthdaysPauseMs;
+
     turn.put(feedKey(id), { ...row, startedMs: turn.nowMs, pauseMs: feedLimits.refreshMs });
-    addTimedTask(turn, `feed ${id}`, { kind: 'refreshFeed', name, validators: row.validators }, 'feeds');
+    addTimedTask(turn, `feed ${id}`, { kind: 'refreshFeed', name, validators: row.validators }, queue);
     return turn.nowMs + feedLimits.refreshMs;
   });
   if (nextTimes.length > 0) turn.setTimer(feedTimer, Math.min(...nextTimes));

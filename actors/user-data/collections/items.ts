@@ -13,7 +13,7 @@ import {
   uidConflict,
   wrongItemType,
 } from './codes.ts';
-import { checkFeedSpace } from './feeds.ts';
+import { checkFeedSpace, noteContactChange } from './feeds.ts';
 import { noteChange } from './life-cycle.ts';
 import { isInbox, openCollection, requireName, saveCollection, seesPrivate } from './open-collection.ts';
 import { type Change, collectionLimits, type CollectionsAnswers } from './protocol.ts';
@@ -93,6 +93,7 @@ export function replaceItem(
   const sizeBytes = Buffer.byteLength(content?.text ?? '');
   noteChange(turn, collection, stored, content);
   if (indexAlarms(turn, collection, digest, content, turn.earliestMs)) checkAlarmsSoon(turn);
+  if (collection.type === 'addressBook') noteContactChange(turn);
 
   if (stored !== undefined) {
     turn.delete(itemKey(id, digest));

@@ -12,6 +12,7 @@ import type { KeptQuery, MailboxTerms, Usage } from './kept-protocol.ts';
 import type { FeedStatus, TimedAnswers, TimedCommand, TimedQuery } from './timed-protocol.ts';
 
 export {
+  birthdayCalendar,
   type CheckedItem,
   feedLimits,
   type FeedTask,

@@ -72,11 +72,16 @@ export function addTasks(turn: Turn, added: readonly Task[], isCaused = false): 
   }
 }
 
+export function isWaiting(view: View, id: string): boolean {
+  const digest = digestOf(view, id);
+  return waitingOf(view).some((each) => each.digest === digest);
+}
+
 /** Skips a task that is already waiting. A timer must not fail, so the callers bound the number of these. */
 export function addTimedTask(turn: Turn, id: string, payload: TimedTask, queue?: string): void {
-  const digest = digestOf(turn, id);
-  if (waitingOf(turn).some((each) => each.digest === digest)) return;
+  if (isWaiting(turn, id)) return;
 
+  const digest = digestOf(turn, id);
   const task: Task = { id, queue: queue ?? digest, payload, isTimed: true };
   turn.put(taskKey(digest), task);
   enqueue(turn, digest, task, false);

@@ -11,6 +11,9 @@ export const feedLimits = {
   pauseMsMin: minuteMs,
 } as const;
 
+/** The feed whose source is the account's own address books. It needs the level 0.4.0. */
+export const birthdayCalendar = { type: 'calendar', name: 'ringpost-birthdays' } as const;
+
 export interface FeedStatus {
   readonly url: string;
   /** The last fetch whose result was stored. */

@@ -1,11 +1,10 @@
 /** The methods that set up work for `calendar-tasks/`: subscribed calendars, and the zone of reminders. */
 import { z } from 'zod';
 import { fallback } from '../../../../runtime/base/errors.ts';
-import { xmlElement } from '../../../../runtime/xml/writer.ts';
 import { settingsOfCore } from '../../../base/live-settings.ts';
 import { digestOf } from '../../../delivery/scheduling/message.ts';
 import { accounts } from '../../../directory/account/protocol.ts';
-import { displayName, transparency, xmlText } from '../../../user-data/collection-access/properties.ts';
+import { displayName, neverBusy, xmlText } from '../../../user-data/collection-access/properties.ts';
 import { collectionsOf } from '../../../user-data/collections/protocol.ts';
 import { feedUrl } from '../../../mail/calendar/feed-url.ts';
 import { JmapError, parseArguments } from '../call.ts';
@@ -39,7 +38,7 @@ export const subscribe: CollectionMethod = async ({ core, options, user }, args)
   const collection = { type: 'calendar', name: `feed-${digestOf(user.mailboxId, url.href)}` } as const;
   const properties = {
     [displayName]: xmlText(title || url.hostname),
-    [transparency]: xmlElement('transparent', '', { xmlns: 'urn:ietf:params:xml:ns:caldav' }),
+    ...neverBusy,
     ...(colour !== undefined && { '{http://apple.com/ns/ical/}calendar-color': colour }),
   };
   const command = {

@@ -1,6 +1,7 @@
 /** Creates, describes, shares and removes calendars and address books on behalf of the signed-in user. */
 import { z } from 'zod';
 import { fallback, refused } from '../../../../runtime/base/errors.ts';
+import { requireFeature } from '../../../../runtime/node/feature-check.ts';
 import type { UserContext } from '../../../people/access/own-changes.ts';
 import { linkOwn, shareOwn } from '../../../people/calendars/own-shares.ts';
 import { settingsOfCore } from '../../../base/live-settings.ts';
@@ -9,10 +10,15 @@ import { removeItem } from '../../../delivery/scheduling/save.ts';
 import { type Handle, setHidden, setProperties } from '../../../user-data/collection-access/home.ts';
 import { linksOf } from '../../../user-data/collection-access/links.ts';
 import { isDirectoryOn } from '../../../user-data/collection-access/people.ts';
-import { displayName, xmlText } from '../../../user-data/collection-access/properties.ts';
+import { displayName, neverBusy, xmlText } from '../../../user-data/collection-access/properties.ts';
 import { isDefaultGrant, sharesOf } from '../../../user-data/collection-access/sharing.ts';
 import { colorProperty } from '../../../user-data/collection-import/store-batch.ts';
-import { assistanceOf, collectionsOf } from '../../../user-data/collections/protocol.ts';
+import {
+  assistanceOf,
+  birthdayCalendar,
+  collectionsOf,
+  type Properties,
+} from '../../../user-data/collections/protocol.ts';
 import { keepDeletedKey } from '../../../user-data/mailbox/protocol.ts';
 import { untickedProperty } from '../calendar/collections.ts';
 import { type CollectionContext, placeOf, requireHandle } from '../calendar/context.ts';
@@ -34,10 +40,18 @@ const setArguments = collectionRef.extend({
   isShown: z.boolean().optional(),
   isHidden: z.boolean().optional(),
 });
+const birthdayArguments = setArguments.pick({ title: true, colour: true }).required({ title: true });
 const removeArguments = collectionRef.extend({ cancelsMeetings: z.boolean() });
 const level = z.enum(['none', 'freeBusy', 'read', 'write']);
 const shareArguments = collectionRef.extend({
-  change: z.strictObject({ email: z.string().max(320), level, getsMail: z.boolean().optional(), seesPrivate: z.boolean().optional() }).optional(),
+  change: z
+    .strictObject({
+      email: z.string().max(320),
+      level,
+      getsMail: z.boolean().optional(),
+      seesPrivate: z.boolean().optional(),
+    })
+    .optional(),
 });
 const linkArguments = z.strictObject({ id: idText, level: level.exclude(['write']) });
 
@@ -58,13 +72,33 @@ export async function requireOwnContent(context: CollectionContext, ref: Collect
   throw refused('notPermitted', { problem: 'A subscribed calendar can only be read.', fix: 'choose another one.' });
 }
 
+const appearanceOf = (title: string | undefined, colour: string | undefined): Properties => ({
+  ...(title !== undefined && { [displayName]: xmlText(title.toWellFormed()) }),
+  ...(colour !== undefined && { [colorProperty]: colour.toUpperCase() }),
+});
+
+export async function addBirthdays(context: CollectionContext, args: Arguments): ResultOf<'Collection/addBirthdays'> {
+  const { core, options, user, call } = context;
+  const { title, colour } = parseArguments(birthdayArguments, args);
+  await requireFeature(context, '0.4.0');
+  await call.recheck();
+
+  const command = {
+    kind: 'create',
+    viewer: 'owner',
+    collection: birthdayCalendar,
+    itemTypes: ['VEVENT'],
+    properties: { ...appearanceOf(title, colour), ...neverBusy },
+    feedUrl: 'urn:ringpost:birthdays',
+  } as const;
+  await core.ask(collectionsOf(user.mailboxId), command, options).catch(fallback(null, 'collectionExists'));
+  return { id: birthdayCalendar.name };
+}
+
 export async function setCollection(context: CollectionContext, args: Arguments): ResultOf<'Collection/set'> {
   const { core, options, user, call } = context;
   const { type, id, isNew, title, colour, isShown, isHidden } = parseArguments(setArguments, args);
-  const properties = {
-    ...(title !== undefined && { [displayName]: xmlText(title.toWellFormed()) }),
-    ...(colour !== undefined && { [colorProperty]: colour.toUpperCase() }),
-  };
+  const properties = appearanceOf(title, colour);
   await call.recheck();
 
   if (isNew) {

@@ -72,6 +72,11 @@ export interface DeletedEntry {
 export interface CollectionMethods {
   /** The page chooses the id of a new one, such as a UUID. */
   'Collection/set': { args: CollectionRef & CollectionFields & { readonly isNew?: boolean }; result: object };
+  /** Turns on the calendar of the birthdays in the user's own address books. Removing that calendar turns it off. */
+  'Collection/addBirthdays': {
+    args: { readonly title: string; readonly colour?: string };
+    result: { readonly id: string };
+  };
   /** Counts the coming meetings that the user organises in a calendar. */
   'Collection/previewRemoval': {
     args: CollectionRef;
@@ -84,7 +89,9 @@ export interface CollectionMethods {
   };
   /** Without a change, it only reads. An assistant's right that a change leaves out stays while the level is `write`. */
   'Collection/share': {
-    args: CollectionRef & { readonly change?: AssistantRights & { readonly email: string; readonly level: ShareLevel } };
+    args: CollectionRef & {
+      readonly change?: AssistantRights & { readonly email: string; readonly level: ShareLevel };
+    };
     result: Sharing;
   };
   /** Replaces or revokes the secret link of a calendar. */

@@ -54,6 +54,7 @@ export const webmailMethods: MethodTable = {
   'FreeBusy/query': withCollections(async () => (await import('../calendar/find-time.ts')).queryFreeBusy),
   'Room/query': withCollections(async () => (await import('../calendar/find-time.ts')).queryRooms),
   'Collection/set': withCollections(async () => (await import('../collections/manage.ts')).setCollection),
+  'Collection/addBirthdays': withCollections(async () => (await import('../collections/manage.ts')).addBirthdays),
   'Collection/previewRemoval': withCollections(async () => (await import('../collections/manage.ts')).previewRemoval),
   'Collection/remove': withCollections(async () => (await import('../collections/manage.ts')).removeCollection),
   'Collection/share': withCollections(async () => (await import('../collections/manage.ts')).shareCollection),

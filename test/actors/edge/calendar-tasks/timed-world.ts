@@ -57,6 +57,7 @@ export async function timedUser() {
   return {
     ...jmapUser({ ...world.services, core }, caller),
     address,
+    mailboxId,
     bench,
     context,
     work,

@@ -202,6 +202,7 @@ function callsWith(ids: Ids, accountId: string, other: string): Record<string, o
   add('DeletedItem/query', { type: 'addressBook', text: '', after: null });
   add('DeletedItem/recover', { id: ids.deletedItem, after: null });
   add('Collection/subscribe', { url: 'holidays' });
+  add('Collection/addBirthdays', { title: '' });
   add('Collection/refresh', { id: 'default' });
   add('Reminder/setZone', { timeZone: 'UTC' });
   add('CorrespondentKey/query', {});
