@@ -4,6 +4,7 @@ import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { parseSender } from '../../mail/address.ts';
 import { newProperty, withAdded } from '../../mail/calendar/edit.ts';
 import type { Answer } from '../../mail/calendar/invitation.ts';
+import { withDefaultReminders } from '../../user-data/collection-access/default-reminders.ts';
 import { applyMessage, type Version } from './apply.ts';
 import {
   answerIn,
@@ -148,8 +149,9 @@ export async function answerInvitation(
       after: next.text,
       ...(comment ? { comment } : {}),
     });
+    const filed = copy ? next : new Meeting(await withDefaultReminders(context, account, next.calendar));
     // The unchanged memo makes this write fail if a CANCEL has arrived meanwhile.
-    await write(context, owner, { changes: [putOf(copy, next, false)], tasks, memo });
+    await write(context, owner, { changes: [putOf(copy, filed, false)], tasks, memo });
     return tasks;
   });
 

@@ -5,6 +5,7 @@
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import type { Room } from '../../directory/collection-directory/protocol.ts';
 import { tlsRequestOf, type WithTlsRequest } from '../../mail/tls-request.ts';
+import { withDefaultReminders } from '../../user-data/collection-access/default-reminders.ts';
 import { accountAt, isSameDomain, roomOf } from '../../user-data/collection-access/people.ts';
 import { collectionsOf, type Memo } from '../../user-data/collections/protocol.ts';
 import { applyMessage, type Version } from './apply.ts';
@@ -215,7 +216,11 @@ export async function receive(
     if (typeof applied === 'string') return { ...unchanged, isAuthorised: applied === 'outdated' };
     if (applied.meeting.exceptionCount > 2 * exceptionsMax) return { ...unchanged, isAuthorised: false };
 
-    const step = { ...delivery, account, own, copy, sent, next: applied.meeting };
+    const isFirst = copy === undefined && room === null && method === 'REQUEST';
+    const next = isFirst
+      ? new Meeting(await withDefaultReminders(context, account, applied.meeting.calendar))
+      : applied.meeting;
+    const step = { ...delivery, account, own, copy, sent, next };
     const parts = room && method !== 'REPLY' ? await forRoom(context, room, step) : forPerson(context, step);
     const value: History = {
       receipts: [...memo.value.receipts, receipt].slice(-receiptsMax),

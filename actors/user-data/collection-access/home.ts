@@ -37,7 +37,7 @@ import {
   roomOf,
   type User,
 } from './people.ts';
-import { displayName, titleOf, xmlText } from './properties.ts';
+import { defaultAlarmNames, displayName, titleOf, xmlText } from './properties.ts';
 
 /** A collection as one user sees it. `name` is the path segment in that user's home. It serves one request. */
 export interface Handle extends Collection {
@@ -52,6 +52,8 @@ export interface Handle extends Collection {
   readonly masks: 'none' | 'private' | 'all';
   /** It is left out of listings, and still reachable by its name. */
   readonly isHidden: boolean;
+  /** The owner's properties for `default-reminders.ts`. */
+  readonly defaultAlarms: Properties;
 }
 
 export interface UserHome {
@@ -97,7 +99,14 @@ export const sharedNameOf = (owner: User, collection: CollectionName, masks: Han
 export const storedHomeOf = ({ core, options }: Asker, { mailboxId }: Pick<User, 'mailboxId'>): Promise<Home> =>
   core.query(collectionsOf(mailboxId), { kind: 'home', viewer: 'owner' }, options);
 
-export const ownHandle = (owner: User, stored: Collection): Handle => ({
+/** A calendar inherits what a client has set on the owner's home. */
+function defaultAlarmsOf({ properties }: Collection, views: Home['views']): Properties {
+  const names = Object.values(defaultAlarmNames);
+  return Object.fromEntries(names.map((name) => [name, properties[name] ?? views['home.calendar']?.[name] ?? '']));
+}
+
+/** @param views those of the owner */
+export const ownHandle = (owner: User, stored: Collection, views: Home['views'] = {}): Handle => ({
   ...stored,
   source: 'own',
   owner,
@@ -106,6 +115,7 @@ export const ownHandle = (owner: User, stored: Collection): Handle => ({
   right: stored.feed ? 'read' : 'owner',
   masks: 'none',
   isHidden: false,
+  defaultAlarms: defaultAlarmsOf(stored, views),
 });
 
 function withView(handle: Handle, title: string, views: Home['views']): Handle {
@@ -163,10 +173,12 @@ async function handlesOfOwner(context: AccessContext, visitor: Visitor, ownerId:
     const masks = right === undefined ? 'all' : isCoOwner || seesPrivate ? 'none' : 'private';
     const grantees = grants.map(({ grantee }) => grantee);
     const handle: Handle = {
-      ...ownHandle(owner, stored),
+      ...ownHandle(owner, stored, home.views),
       name: sharedNameOf(owner, stored, masks),
       source: room === null ? 'shared' : 'room',
-      viewer: isCoOwner ? 'owner' : { grantees, atLeast: right === undefined ? 'read' : asMember, ...(seesPrivate && { seesPrivate }) },
+      viewer: isCoOwner
+        ? 'owner'
+        : { grantees, atLeast: right === undefined ? 'read' : asMember, ...(seesPrivate && { seesPrivate }) },
       right: right ?? 'read',
       masks,
     };
@@ -236,12 +248,14 @@ export async function homeOf(
   const shared = await mapBounded(ownerIds, queriesAtOnceMax, (id) => handlesOfOwner(context, visitor, id));
   const organisation = type === 'calendar' ? [] : await organisationHandles(context, visitor);
 
-  const handles = [...collections.map((stored) => ownHandle(user, stored)), ...shared.flat(), ...organisation].filter(
-    (handle) => handle.type === (type ?? handle.type) && (withHidden || !handle.isHidden),
-  );
+  const handles = [
+    ...collections.map((stored) => ownHandle(user, stored, views)),
+    ...shared.flat(),
+    ...organisation,
+  ].filter((handle) => handle.type === (type ?? handle.type) && (withHidden || !handle.isHidden));
   const state = digest(
-    handles.map(({ name, syncToken, right, properties, grants, isHidden, feed }) =>
-      JSON.stringify([name, syncToken, right, properties, grants, isHidden, feed]),
+    handles.map(({ name, syncToken, right, properties, grants, isHidden, feed, defaultAlarms }) =>
+      JSON.stringify([name, syncToken, right, properties, grants, isHidden, feed, defaultAlarms]),
     ),
   );
   return { state, handles, usedBytes };
@@ -256,7 +270,7 @@ export async function handleOf(
   const isWanted = (each: CollectionName): boolean => each.type === type && each.name === name;
   const { collections, views } = await storedHomeOf(context, user);
   const own = collections.find(isWanted);
-  if (own !== undefined) return ownHandle(user, own);
+  if (own !== undefined) return ownHandle(user, own, views);
   if (!isReservedName(name)) return null;
 
   const visitor = { user, views, isGrantee: granteeTestFor(context, user) };

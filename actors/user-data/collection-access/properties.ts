@@ -8,6 +8,10 @@ type Described = Pick<Collection, 'properties'>;
 const calDav = '{urn:ietf:params:xml:ns:caldav}';
 export const displayName = '{DAV:}displayname';
 export const transparency = `${calDav}schedule-calendar-transp`;
+export const defaultAlarmNames = {
+  timed: `${calDav}default-alarm-vevent-datetime`,
+  allDay: `${calDav}default-alarm-vevent-date`,
+} as const;
 /** RFC 6638 §9.1 */
 export const neverBusy = { [transparency]: xmlElement('transparent', '', { xmlns: calDav.slice(1, -1) }) };
 

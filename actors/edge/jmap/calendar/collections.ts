@@ -1,5 +1,6 @@
 /** `Collection/get`: the calendars and address books that a user reaches. */
 import { z } from 'zod';
+import { defaultRemindersOf } from '../../../user-data/collection-access/default-reminders.ts';
 import { type Handle, homeOf, isInbox } from '../../../user-data/collection-access/home.ts';
 import { displayName, propertyText } from '../../../user-data/collection-access/properties.ts';
 import { type Arguments, parseArguments } from '../call.ts';
@@ -29,6 +30,8 @@ function infoOf(handle: Handle): CollectionInfo {
     isShown: !isHidden && !(untickedProperty in handle.properties),
     itemCount,
     state: syncToken,
+    ...(type === 'calendar' && handle.masks !== 'none' && { masksPrivate: true }),
+    ...(type === 'calendar' && right !== 'read' && { defaultReminders: defaultRemindersOf(handle) }),
     ...(handle.feed && { feed: { ...handle.feed, url: handle.feed.url.replace(/\/\/[^/]*@/, '//') } }),
   };
 }

@@ -1,5 +1,4 @@
 /** Reads the fields of the editor from a VEVENT, and writes those that do not concern its time. A write keeps all other lines. */
-import { dayMs } from '../../../../runtime/base/durations.ts';
 import {
   addressOf,
   answerOf,
@@ -24,8 +23,8 @@ import { escaped, newProperty, withAdded, withoutProperties, withValue } from '.
 import { personOf } from '../../../mail/calendar/invitation.ts';
 import type { Occurrence } from '../../../mail/calendar/occurrences.ts';
 import { isPrivate } from '../../../mail/calendar/privacy.ts';
+import { alarmOf, reminderOf } from '../../../mail/calendar/reminders.ts';
 import { descriptionOf } from '../../../mail/calendar/text.ts';
-import { durationOf } from '../../../mail/calendar/values.ts';
 import { eventTimeOf } from './event-times.ts';
 import { repetitionIn } from './repetition.ts';
 import type { Answer, EventFields, Guest, Person, Reminder } from './shapes.ts';
@@ -135,34 +134,6 @@ export function withGuests(
       }),
     );
   return withAdded(kept, ...added);
-}
-
-/** Null for an alarm that the editor cannot show, such as one at a fixed time. */
-function reminderOf(alarm: Component): Reminder | null {
-  const action = textOf(alarm, 'ACTION').toUpperCase();
-  const trigger = textOf(alarm, 'TRIGGER');
-  const length = durationOf(trigger.replace(/^-/, ''));
-  if (alarm.name !== 'VALARM' || length === null || !['DISPLAY', 'AUDIO', 'EMAIL'].includes(action)) return null;
-  if (/END/i.test(parameterOf(firstOf(alarm, 'TRIGGER'), 'RELATED'))) return null;
-
-  const minutes = Math.round((length.days * dayMs + length.exactMs) / 60_000);
-  return {
-    by: action === 'EMAIL' ? 'mail' : 'notification',
-    minutesBefore: trigger.startsWith('-') ? minutes : 0 - minutes,
-  };
-}
-
-/** RFC 5545 §3.6.6 */
-function alarmOf({ by, minutesBefore }: Reminder, address: string): Component {
-  const minutes = Math.abs(minutesBefore);
-  const length = minutes > 0 && minutes % 1_440 === 0 ? `P${minutes / 1_440}D` : `PT${minutes}M`;
-  const properties = [
-    newProperty('ACTION', by === 'mail' ? 'EMAIL' : 'DISPLAY'),
-    newProperty('TRIGGER', `${minutesBefore > 0 ? '-' : ''}${length}`),
-    newProperty('DESCRIPTION', 'Reminder'),
-    ...(by === 'mail' ? [newProperty('SUMMARY', 'Reminder'), newProperty('ATTENDEE', `mailto:${address}`)] : []),
-  ];
-  return { name: 'VALARM', properties, components: [] };
 }
 
 /** Applies the difference between two lists, like `withGuests`. */

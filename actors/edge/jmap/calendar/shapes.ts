@@ -24,6 +24,10 @@ export interface CollectionInfo {
   readonly itemCount: number;
   /** Changes with each item. */
   readonly state: string;
+  /** The user sees only the time of a private event, also of one that they save. */
+  readonly masksPrivate?: true;
+  /** The owner's reminders for a new event. Only a calendar that the user may write to has them. */
+  readonly defaultReminders?: Readonly<Record<'timed' | 'allDay', readonly Reminder[]>>;
   /** Only a subscribed calendar has it. It cannot be shared or written to. Removing it ends the subscription. */
   readonly feed?: { readonly url: string; readonly refreshedMs: number | null; readonly error: string | null };
 }

@@ -7,6 +7,7 @@ import { linkOwn, shareOwn } from '../../../people/calendars/own-shares.ts';
 import { settingsOfCore } from '../../../base/live-settings.ts';
 import { comingMeetings } from '../../../delivery/scheduling/hand-over.ts';
 import { removeItem } from '../../../delivery/scheduling/save.ts';
+import { defaultReminderChanges, defaultRemindersMax } from '../../../user-data/collection-access/default-reminders.ts';
 import { type Handle, setHidden, setProperties } from '../../../user-data/collection-access/home.ts';
 import { linksOf } from '../../../user-data/collection-access/links.ts';
 import { isDirectoryOn } from '../../../user-data/collection-access/people.ts';
@@ -30,6 +31,12 @@ export const collectionRef = z.strictObject({ type: z.enum(['calendar', 'address
 /** Long work returns after this time, so that the page can show its progress. */
 export const stepMs = 2_000;
 
+const reminders = z
+  .array(
+    z.strictObject({ by: z.enum(['notification', 'mail']), minutesBefore: z.int().min(-9_999_999).max(9_999_999) }),
+  )
+  .max(defaultRemindersMax)
+  .exactOptional();
 const setArguments = collectionRef.extend({
   isNew: z.boolean().default(false),
   title: z.string().trim().min(1).max(200).optional(),
@@ -39,6 +46,7 @@ const setArguments = collectionRef.extend({
     .optional(),
   isShown: z.boolean().optional(),
   isHidden: z.boolean().optional(),
+  defaultReminders: z.strictObject({ timed: reminders, allDay: reminders }).optional(),
 });
 const birthdayArguments = setArguments.pick({ title: true, colour: true }).required({ title: true });
 const removeArguments = collectionRef.extend({ cancelsMeetings: z.boolean() });
@@ -97,7 +105,7 @@ export async function addBirthdays(context: CollectionContext, args: Arguments):
 
 export async function setCollection(context: CollectionContext, args: Arguments): ResultOf<'Collection/set'> {
   const { core, options, user, call } = context;
-  const { type, id, isNew, title, colour, isShown, isHidden } = parseArguments(setArguments, args);
+  const { type, id, isNew, title, colour, isShown, isHidden, defaultReminders } = parseArguments(setArguments, args);
   const properties = appearanceOf(title, colour);
   await call.recheck();
 
@@ -110,12 +118,18 @@ export async function setCollection(context: CollectionContext, args: Arguments)
   }
 
   const handle = await requireHandle(context, type, id);
+  if (defaultReminders !== undefined && (type !== 'calendar' || handle.right !== 'owner'))
+    throw invalidArguments('Only your own calendars remind you. Choose one that is not shared with you or subscribed.');
   if (isHidden !== undefined) {
     if (handle.source === 'own') throw invalidArguments('Your own cannot be hidden from your devices. Use "isShown".');
     await setHidden(context, user, handle, isHidden);
   }
 
-  const changes = { ...properties, ...(isShown !== undefined && { [untickedProperty]: isShown ? null : 'true' }) };
+  const changes = {
+    ...properties,
+    ...defaultReminderChanges(user, defaultReminders ?? {}),
+    ...(isShown !== undefined && { [untickedProperty]: isShown ? null : 'true' }),
+  };
   if (Object.keys(changes).length > 0) await setProperties(context, user, handle, changes);
   return {};
 }

@@ -28,6 +28,8 @@ export interface CollectionFields {
   readonly isShown?: boolean;
   /** Only for a collection of another account. */
   readonly isHidden?: boolean;
+  /** Only for a calendar of the user's own. */
+  readonly defaultReminders?: Partial<NonNullable<CollectionInfo['defaultReminders']>>;
 }
 
 export interface ImportOptions {
