@@ -215,8 +215,8 @@ export const notices = {
       addressBook: (owner: string, user: string): string => `share one of the address books of ${owner} with ${user}`,
     },
     assist: {
- getsMail: (user: string, owner: string): string => `pass the meeting mail of ${owner} on to ${user}`,
- seesPrivate: (user: string, owner: string): string => `let ${user} see the private events of ${owner}`,
+      getsMail: (user: string, owner: string): string => `pass the meeting mail of ${owner} on to ${user}`,
+      seesPrivate: (user: string, owner: string): string => `let ${user} see the private events of ${owner}`,
     },
     giveRights: {
       calendar: (user: string, owner: string): string => `give ${user} rights on a calendar of ${owner}`,
@@ -283,12 +283,14 @@ export const notices = {
   },
 
   assistant: {
- subject: (owner: string, subject: string): string => `For ${owner}: ${subject}`,
- opening: (owner: string): string => `You get this message as an assistant. It was addressed to ${owner}:`,
- inCalendar: (owner: string): string => `See the details, and answer if needed, in the calendar of ${owner}.`,
- notInCalendar: (owner: string): string => `The meeting is not in the calendar of ${owner}. They can answer from the original message.`,
- maskedSubject: 'You can no longer read an event that you saved',
- masked: (owner: string): string => `You saved a private event in the calendar of ${owner}, and now see only its time. They can change it, or let you see private events.`,
+    subject: (owner: string, subject: string): string => `For ${owner}: ${subject}`,
+    opening: (owner: string): string => `You get this message as an assistant. It was addressed to ${owner}:`,
+    inCalendar: (owner: string): string => `See the details, and answer if needed, in the calendar of ${owner}.`,
+    notInCalendar: (owner: string): string =>
+      `The meeting is not in the calendar of ${owner}. They can answer from the original message.`,
+    maskedSubject: 'You can no longer read an event that you saved',
+    masked: (owner: string): string =>
+      `You saved a private event in the calendar of ${owner}, and now see only its time. They can change it, or let you see private events.`,
   },
   calendar: {
     noTitle: '(no title)',
@@ -315,6 +317,9 @@ export const notices = {
     notSentSubject: (subject: string): string => `Not sent: ${subject}`,
     missedColleagues: 'Your calendar has the change, but the message about it did not reach all colleagues.',
     missedRecipients: 'Your calendar has the change, but the message about it did not reach all recipients.',
+    noOrganiser:
+      'Your calendar app saved this event with guests but without an organiser, so nobody was invited. The same holds for other such events that it saves in this hour.',
+    inviteAgain: 'To invite the guests, open the event in the web calendar, and add them there again.',
     notAppliedSubject: 'Your calendar may lack a change',
     notApplied: (quotedSender: string): string =>
       `The server tried for five days to apply a message from ${quotedSender} to your calendar.`,

@@ -53,7 +53,10 @@ export interface Post {
 }
 
 /** The part of a post that travels beside its message, until an actor tells the fan-out. */
-export type PlannedPost = Omit<Post, 'message' | 'reached'>;
+export type PlannedPost = Omit<Post, 'message' | 'reached'> & {
+  /** The members who must not get it, such as the removed guests of a meeting. Nodes of earlier releases ignore it. */
+  readonly leftOutMembers?: Post['reached'];
+};
 
 /** Returns the ids of the groups whose members get the post. */
 export const postedGroupIds = (targets: readonly GroupTarget[]): string[] =>

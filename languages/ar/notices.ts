@@ -163,8 +163,8 @@ export const notices: Translation<NoticeWords> = {
       addressBook: (owner, user) => `مشاركة أحد دفاتر عناوين ${owner} مع ${user}`,
     },
     assist: {
- getsMail: (user, owner) => `تمرير رسائل اجتماعات ${owner} إلى ${user}`,
- seesPrivate: (user, owner) => `السماح لـ ${user} برؤية الأحداث الخاصة لـ ${owner}`,
+      getsMail: (user, owner) => `تمرير رسائل اجتماعات ${owner} إلى ${user}`,
+      seesPrivate: (user, owner) => `السماح لـ ${user} برؤية الأحداث الخاصة لـ ${owner}`,
     },
     giveRights: {
       calendar: (user, owner) => `منح ${user} صلاحيات على أحد تقاويم ${owner}`,
@@ -203,12 +203,13 @@ export const notices: Translation<NoticeWords> = {
     replied: meeting('رد', 'رد على', 'موعد تم الرد عليه'),
   },
   assistant: {
- subject: (owner, subject) => `إلى ${owner}: ${subject}`,
- opening: (owner) => `تصلك هذه الرسالة بصفتك مساعدًا. كانت موجّهة إلى ${owner}:`,
- inCalendar: (owner) => `اطّلع على التفاصيل وأجب عند الحاجة في تقويم ${owner}.`,
- notInCalendar: (owner) => `الاجتماع غير موجود في تقويم ${owner}. يمكن لصاحب التقويم الرد من الرسالة الأصلية.`,
- maskedSubject: 'لم يعد بإمكانك قراءة حدث حفظته',
- masked: (owner) => `حفظت حدثًا خاصًا في تقويم ${owner}، ولا ترى الآن إلا وقته. يمكن لصاحب التقويم تعديله أو السماح لك برؤية الأحداث الخاصة.`,
+    subject: (owner, subject) => `إلى ${owner}: ${subject}`,
+    opening: (owner) => `تصلك هذه الرسالة بصفتك مساعدًا. كانت موجّهة إلى ${owner}:`,
+    inCalendar: (owner) => `اطّلع على التفاصيل وأجب عند الحاجة في تقويم ${owner}.`,
+    notInCalendar: (owner) => `الاجتماع غير موجود في تقويم ${owner}. يمكن لصاحب التقويم الرد من الرسالة الأصلية.`,
+    maskedSubject: 'لم يعد بإمكانك قراءة حدث حفظته',
+    masked: (owner) =>
+      `حفظت حدثًا خاصًا في تقويم ${owner}، ولا ترى الآن إلا وقته. يمكن لصاحب التقويم تعديله أو السماح لك برؤية الأحداث الخاصة.`,
   },
   calendar: {
     noTitle: '(بلا عنوان)',
@@ -234,6 +235,9 @@ export const notices: Translation<NoticeWords> = {
     notSentSubject: (subject) => `لم يتم الإرسال: ${subject}`,
     missedColleagues: 'حُفظ التغيير في تقويمك، لكن الرسالة الخاصة به لم تصل إلى بعض الزملاء.',
     missedRecipients: 'حُفظ التغيير في تقويمك، لكن الرسالة الخاصة به لم تصل إلى بعض المستلمين.',
+    noOrganiser:
+      'حفظ تطبيق التقويم هذا الحدث مع ضيوف ومن دون منظّم، لذلك لم يُدعَ أحد. وينطبق ذلك على الأحداث المماثلة التي يحفظها خلال هذه الساعة.',
+    inviteAgain: 'لدعوة الضيوف، افتح الحدث في تقويم الويب وأضفهم هناك من جديد.',
     notAppliedSubject: 'ربما لم يُطبّق أحد التغييرات على تقويمك',
     notApplied: (sender) => `حاول الخادم طوال خمسة أيام تطبيق رسالة من ${sender} على تقويمك.`,
     compare: 'يُرجى مقارنة الاجتماع بتلك الرسالة.',

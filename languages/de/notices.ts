@@ -192,8 +192,8 @@ export const notices: Translation<NoticeWords> = {
       addressBook: (owner, user) => `ein Adressbuch von ${owner} für ${user} freigeben`,
     },
     assist: {
- getsMail: (user, owner) => `die Besprechungsnachrichten von ${owner} an ${user} weitergeben`,
- seesPrivate: (user, owner) => `${user} die privaten Termine von ${owner} zeigen`,
+      getsMail: (user, owner) => `die Besprechungsnachrichten von ${owner} an ${user} weitergeben`,
+      seesPrivate: (user, owner) => `${user} die privaten Termine von ${owner} zeigen`,
     },
     giveRights: {
       calendar: (user, owner) => `${user} Rechte für einen Kalender von ${owner} geben`,
@@ -243,12 +243,14 @@ export const notices: Translation<NoticeWords> = {
   },
 
   assistant: {
- subject: (owner, subject) => `Für ${owner}: ${subject}`,
- opening: (owner) => `Sie erhalten diese Nachricht als Assistenz. Sie war an ${owner} gerichtet:`,
- inCalendar: (owner) => `Im Kalender von ${owner} sehen Sie die Details und können bei Bedarf antworten.`,
- notInCalendar: (owner) => `Die Besprechung steht nicht im Kalender von ${owner}. Eine Antwort ist aus der ursprünglichen Nachricht möglich.`,
- maskedSubject: 'Sie können einen gespeicherten Termin nicht mehr lesen',
- masked: (owner) => `Sie haben einen privaten Termin im Kalender von ${owner} gespeichert und sehen jetzt nur noch seine Zeit. ${owner} kann ihn ändern oder Ihnen private Termine zeigen.`,
+    subject: (owner, subject) => `Für ${owner}: ${subject}`,
+    opening: (owner) => `Sie erhalten diese Nachricht als Assistenz. Sie war an ${owner} gerichtet:`,
+    inCalendar: (owner) => `Im Kalender von ${owner} sehen Sie die Details und können bei Bedarf antworten.`,
+    notInCalendar: (owner) =>
+      `Die Besprechung steht nicht im Kalender von ${owner}. Eine Antwort ist aus der ursprünglichen Nachricht möglich.`,
+    maskedSubject: 'Sie können einen gespeicherten Termin nicht mehr lesen',
+    masked: (owner) =>
+      `Sie haben einen privaten Termin im Kalender von ${owner} gespeichert und sehen jetzt nur noch seine Zeit. ${owner} kann ihn ändern oder Ihnen private Termine zeigen.`,
   },
   calendar: {
     noTitle: '(kein Titel)',
@@ -281,6 +283,9 @@ export const notices: Translation<NoticeWords> = {
     missedColleagues: 'Die Änderung steht in Ihrem Kalender, aber die Nachricht dazu hat nicht alle Kollegen erreicht.',
     missedRecipients:
       'Die Änderung steht in Ihrem Kalender, aber die Nachricht dazu hat nicht alle Empfänger erreicht.',
+    noOrganiser:
+      'Ihre Kalender-App hat diesen Termin mit Gästen, aber ohne Organisator gespeichert. Deshalb wurde niemand eingeladen. Das gilt auch für weitere solche Termine, die sie in dieser Stunde speichert.',
+    inviteAgain: 'Um die Gäste einzuladen, öffnen Sie den Termin im Webkalender und fügen Sie sie dort erneut hinzu.',
     notAppliedSubject: 'In Ihrem Kalender fehlt möglicherweise eine Änderung',
     notApplied: (sender) =>
       `Der Server hat fünf Tage lang versucht, eine Nachricht von ${sender} in Ihren Kalender zu übernehmen.`,

@@ -168,8 +168,8 @@ export const notices: Translation<NoticeWords> = {
       addressBook: (owner, user) => `compartir una libreta de direcciones de ${owner} con ${user}`,
     },
     assist: {
- getsMail: (user, owner) => `pasar el correo de reuniones de ${owner} a ${user}`,
- seesPrivate: (user, owner) => `permitir que ${user} vea los eventos privados de ${owner}`,
+      getsMail: (user, owner) => `pasar el correo de reuniones de ${owner} a ${user}`,
+      seesPrivate: (user, owner) => `permitir que ${user} vea los eventos privados de ${owner}`,
     },
     giveRights: {
       calendar: (user, owner) => `dar a ${user} permisos en un calendario de ${owner}`,
@@ -258,12 +258,14 @@ export const notices: Translation<NoticeWords> = {
     },
   },
   assistant: {
- subject: (owner, subject) => `Para ${owner}: ${subject}`,
- opening: (owner) => `Recibes este mensaje como asistente. Iba dirigido a ${owner}:`,
- inCalendar: (owner) => `Consulta los detalles y responde, si hace falta, en el calendario de ${owner}.`,
- notInCalendar: (owner) => `La reunión no está en el calendario de ${owner}, que puede responder desde el mensaje original.`,
- maskedSubject: 'Ya no puedes leer un evento que guardaste',
- masked: (owner) => `Guardaste un evento privado en el calendario de ${owner} y ahora solo ves su horario. Esa persona puede cambiarlo o permitirte ver los eventos privados.`,
+    subject: (owner, subject) => `Para ${owner}: ${subject}`,
+    opening: (owner) => `Recibes este mensaje como asistente. Iba dirigido a ${owner}:`,
+    inCalendar: (owner) => `Consulta los detalles y responde, si hace falta, en el calendario de ${owner}.`,
+    notInCalendar: (owner) =>
+      `La reunión no está en el calendario de ${owner}, que puede responder desde el mensaje original.`,
+    maskedSubject: 'Ya no puedes leer un evento que guardaste',
+    masked: (owner) =>
+      `Guardaste un evento privado en el calendario de ${owner} y ahora solo ves su horario. Esa persona puede cambiarlo o permitirte ver los eventos privados.`,
   },
   calendar: {
     noTitle: '(sin título)',
@@ -294,6 +296,9 @@ export const notices: Translation<NoticeWords> = {
     notSentSubject: (subject) => `No enviado: ${subject}`,
     missedColleagues: 'El cambio está en tu calendario, pero el aviso no llegó a todos tus colegas.',
     missedRecipients: 'El cambio está en tu calendario, pero el aviso no llegó a todos los destinatarios.',
+    noOrganiser:
+      'Tu aplicación de calendario guardó este evento con invitados pero sin organizador, así que no se invitó a nadie. Lo mismo ocurre con otros eventos así que guarde durante esta hora.',
+    inviteAgain: 'Para invitarlos, abre el evento en el calendario web y vuelve a añadirlos allí.',
     notAppliedSubject: 'Puede que falte un cambio en tu calendario',
     notApplied: (quotedSender) =>
       `El servidor intentó durante cinco días aplicar a tu calendario un mensaje de ${quotedSender}.`,

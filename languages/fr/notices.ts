@@ -193,8 +193,8 @@ export const notices: Translation<NoticeWords> = {
       addressBook: (owner, user) => `partager un carnet d’adresses du compte ${owner} avec ${user}`,
     },
     assist: {
- getsMail: (user, owner) => `transmettre les messages de réunion de ${owner} à ${user}`,
- seesPrivate: (user, owner) => `permettre à ${user} de voir les événements privés de ${owner}`,
+      getsMail: (user, owner) => `transmettre les messages de réunion de ${owner} à ${user}`,
+      seesPrivate: (user, owner) => `permettre à ${user} de voir les événements privés de ${owner}`,
     },
     giveRights: {
       calendar: (user, owner) => `accorder à ${user} des droits sur un agenda du compte ${owner}`,
@@ -269,12 +269,14 @@ export const notices: Translation<NoticeWords> = {
   },
 
   assistant: {
- subject: (owner, subject) => `Pour ${owner}\u00a0: ${subject}`,
- opening: (owner) => `Vous recevez ce message par délégation. Il était adressé à ${owner}\u00a0:`,
- inCalendar: (owner) => `Consultez les détails et répondez si nécessaire dans l’agenda de ${owner}.`,
- notInCalendar: (owner) => `La réunion n’est pas dans l’agenda de ${owner}, qui peut répondre depuis le message d’origine.`,
- maskedSubject: 'Vous ne pouvez plus lire un événement que vous avez enregistré',
- masked: (owner) => `Vous avez enregistré un événement privé dans l’agenda de ${owner} et n’en voyez plus que l’horaire. Cette personne peut le modifier ou vous autoriser à voir les événements privés.`,
+    subject: (owner, subject) => `Pour ${owner}\u00a0: ${subject}`,
+    opening: (owner) => `Vous recevez ce message par délégation. Il était adressé à ${owner}\u00a0:`,
+    inCalendar: (owner) => `Consultez les détails et répondez si nécessaire dans l’agenda de ${owner}.`,
+    notInCalendar: (owner) =>
+      `La réunion n’est pas dans l’agenda de ${owner}, qui peut répondre depuis le message d’origine.`,
+    maskedSubject: 'Vous ne pouvez plus lire un événement que vous avez enregistré',
+    masked: (owner) =>
+      `Vous avez enregistré un événement privé dans l’agenda de ${owner} et n’en voyez plus que l’horaire. Cette personne peut le modifier ou vous autoriser à voir les événements privés.`,
   },
   calendar: {
     noTitle: '(sans titre)',
@@ -307,6 +309,9 @@ export const notices: Translation<NoticeWords> = {
       'La modification figure dans votre agenda, mais le message qui l’annonce n’est pas parvenu à tous vos collègues.',
     missedRecipients:
       'La modification figure dans votre agenda, mais le message qui l’annonce n’est pas parvenu à tous les destinataires.',
+    noOrganiser:
+      'Votre application d’agenda a enregistré cet événement avec des invités, mais sans organisateur. Personne n’a donc été invité. Il en va de même des autres événements de ce type qu’elle enregistre pendant cette heure.',
+    inviteAgain: 'Pour les inviter, ouvrez l’événement dans l’agenda web et ajoutez-les de nouveau.',
     notAppliedSubject: 'Il manque peut-être une modification dans votre agenda',
     notApplied: (sender) => `Le serveur a tenté pendant cinq jours d’appliquer à votre agenda un message de ${sender}.`,
     compare: 'Veuillez comparer la réunion avec le message en question.',

@@ -166,8 +166,8 @@ export const notices: Translation<NoticeWords> = {
       addressBook: (owner, user) => `${owner} のアドレス帳の1つを ${user} と共有`,
     },
     assist: {
- getsMail: (user, owner) => `${owner} の会議メールを ${user} に転送する`,
- seesPrivate: (user, owner) => `${owner} の非公開の予定を ${user} に表示する`,
+      getsMail: (user, owner) => `${owner} の会議メールを ${user} に転送する`,
+      seesPrivate: (user, owner) => `${owner} の非公開の予定を ${user} に表示する`,
     },
     giveRights: {
       calendar: (user, owner) => `${owner} のカレンダーの権限を ${user} に付与`,
@@ -207,12 +207,13 @@ export const notices: Translation<NoticeWords> = {
     replied: meeting('回答', 'に回答しました', '回答した回'),
   },
   assistant: {
- subject: (owner, subject) => `${owner} 宛て: ${subject}`,
- opening: (owner) => `代理人としてこのメッセージを受信しています。元の宛先は ${owner} です。`,
- inCalendar: (owner) => `詳細の確認と返信は ${owner} のカレンダーで行ってください。`,
- notInCalendar: (owner) => `この会議は ${owner} のカレンダーにありません。本人が元のメッセージから返信できます。`,
- maskedSubject: '保存した予定を表示できなくなりました',
- masked: (owner) => `${owner} のカレンダーに非公開の予定を保存したため、日時のみ表示されます。予定の変更や非公開の予定の表示許可は、本人に依頼してください。`,
+    subject: (owner, subject) => `${owner} 宛て: ${subject}`,
+    opening: (owner) => `代理人としてこのメッセージを受信しています。元の宛先は ${owner} です。`,
+    inCalendar: (owner) => `詳細の確認と返信は ${owner} のカレンダーで行ってください。`,
+    notInCalendar: (owner) => `この会議は ${owner} のカレンダーにありません。本人が元のメッセージから返信できます。`,
+    maskedSubject: '保存した予定を表示できなくなりました',
+    masked: (owner) =>
+      `${owner} のカレンダーに非公開の予定を保存したため、日時のみ表示されます。予定の変更や非公開の予定の表示許可は、本人に依頼してください。`,
   },
   calendar: {
     noTitle: '（タイトルなし）',
@@ -238,6 +239,9 @@ export const notices: Translation<NoticeWords> = {
     notSentSubject: (subject) => `未送信：${subject}`,
     missedColleagues: '変更はカレンダーに反映されましたが、通知が届かなかった同僚がいます。',
     missedRecipients: '変更はカレンダーに反映されましたが、通知が届かなかった宛先があります。',
+    noOrganiser:
+      'カレンダーアプリがこの予定をゲストあり・主催者なしで保存したため、招待は送信されていません。この1時間に保存された同様の予定も同じです。',
+    inviteAgain: 'ゲストを招待するには、ウェブのカレンダーで予定を開き、ゲストを追加し直してください。',
     notAppliedSubject: 'カレンダーに変更が反映されていない可能性があります',
     notApplied: (sender) => `サーバーは5日間、${sender} からのメールをカレンダーに反映しようと試みました。`,
     compare: '会議の内容をそのメールと照らし合わせてください。',

@@ -166,8 +166,8 @@ export const notices: Translation<NoticeWords> = {
       addressBook: (owner, user) => `compartilhar um catálogo de endereços de ${owner} com ${user}`,
     },
     assist: {
- getsMail: (user, owner) => `repassar os e-mails de reuniões de ${owner} para ${user}`,
- seesPrivate: (user, owner) => `permitir que ${user} veja os eventos particulares de ${owner}`,
+      getsMail: (user, owner) => `repassar os e-mails de reuniões de ${owner} para ${user}`,
+      seesPrivate: (user, owner) => `permitir que ${user} veja os eventos particulares de ${owner}`,
     },
     giveRights: {
       calendar: (user, owner) => `dar a ${user} permissões em um calendário de ${owner}`,
@@ -258,12 +258,14 @@ export const notices: Translation<NoticeWords> = {
     },
   },
   assistant: {
- subject: (owner, subject) => `Para ${owner}: ${subject}`,
- opening: (owner) => `Você recebe esta mensagem como assistente. Ela foi enviada para ${owner}:`,
- inCalendar: (owner) => `Veja os detalhes e responda, se necessário, no calendário de ${owner}.`,
- notInCalendar: (owner) => `A reunião não está no calendário de ${owner}, que pode responder pela mensagem original.`,
- maskedSubject: 'Você não pode mais ler um evento que salvou',
- masked: (owner) => `Você salvou um evento particular no calendário de ${owner} e agora só vê o horário. Essa pessoa pode alterá-lo ou permitir que você veja os eventos particulares.`,
+    subject: (owner, subject) => `Para ${owner}: ${subject}`,
+    opening: (owner) => `Você recebe esta mensagem como assistente. Ela foi enviada para ${owner}:`,
+    inCalendar: (owner) => `Veja os detalhes e responda, se necessário, no calendário de ${owner}.`,
+    notInCalendar: (owner) =>
+      `A reunião não está no calendário de ${owner}, que pode responder pela mensagem original.`,
+    maskedSubject: 'Você não pode mais ler um evento que salvou',
+    masked: (owner) =>
+      `Você salvou um evento particular no calendário de ${owner} e agora só vê o horário. Essa pessoa pode alterá-lo ou permitir que você veja os eventos particulares.`,
   },
   calendar: {
     noTitle: '(sem título)',
@@ -294,6 +296,9 @@ export const notices: Translation<NoticeWords> = {
     notSentSubject: (subject) => `Não enviado: ${subject}`,
     missedColleagues: 'A alteração está no seu calendário, mas o aviso não chegou a todos os colegas.',
     missedRecipients: 'A alteração está no seu calendário, mas o aviso não chegou a todos os destinatários.',
+    noOrganiser:
+      'Seu aplicativo de calendário salvou este evento com convidados, mas sem organizador, por isso ninguém foi convidado. O mesmo vale para outros eventos assim que ele salvar nesta hora.',
+    inviteAgain: 'Para convidá-los, abra o evento no calendário web e adicione-os novamente.',
     notAppliedSubject: 'Pode estar faltando uma alteração no seu calendário',
     notApplied: (quotedSender) =>
       `O servidor tentou por cinco dias aplicar ao seu calendário uma mensagem de ${quotedSender}.`,

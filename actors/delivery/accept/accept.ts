@@ -363,8 +363,16 @@ async function rulingOn(
 
 async function archiveRefused(context: Work['context'], arrival: Arrival, all: readonly Archive[]): Promise<void> {
   const due = all.filter(({ isOfRejection, held }) => isOfRejection && held.length === 0);
-  const bytes = (arrival.unrenamed ?? arrival.body).bytes;
-  const { branches, bodies } = await archiveBranches(context, { ...arrival, bytes }, due);
+  await sendArchiveReports(context, { ...arrival, bytes: (arrival.unrenamed ?? arrival.body).bytes }, due);
+}
+
+/** Sends the reports of a message that is not committed itself. */
+export async function sendArchiveReports(
+  context: Work['context'],
+  mail: Parameters<typeof archiveBranches>[1],
+  due: readonly Archive[],
+): Promise<void> {
+  const { branches, bodies } = await archiveBranches(context, mail, due);
   if (branches[0] === undefined) return;
   const { message } = branches[0];
   const accept = { kind: 'accept', isReleased: true, message, recipients: [], branches } as const;

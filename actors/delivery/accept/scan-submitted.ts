@@ -25,6 +25,13 @@ export interface Scanned {
 /** One for each thread, so that the concurrency limits hold. */
 const threads = new WeakMap<CoreApi, { readonly settings: LiveSettings; scanner?: SubmittedScanner }>();
 
+export async function isScanning(core: CoreApi): Promise<boolean> {
+  const thread = threads.get(core) ?? { settings: new LiveSettings(core) };
+  threads.set(core, thread);
+  await thread.settings.load();
+  return submittedScannerRows.some((row) => row.isOn(thread.settings.read)) && !isRehearsal();
+}
+
 /**
  * Returns the submission with the changes of the filters.
  * @throws {OperationError} `rejectedByContentFilter`; `deferredByContentFilter` (transient)
@@ -35,11 +42,9 @@ export async function scanSubmitted(
   resolved: Resolved,
 ): Promise<Scanned> {
   const { core, clock, hostname, log } = context;
-  const thread = threads.get(core) ?? { settings: new LiveSettings(core) };
-  threads.set(core, thread);
-  await thread.settings.load();
+  if (!(await isScanning(core))) return { submission, resolved };
+  const thread = threads.get(core)!;
   const setting = thread.settings.read;
-  if (!submittedScannerRows.some((row) => row.isOn(setting)) || isRehearsal()) return { submission, resolved };
   const { SubmittedScanner } = await import('../../inbound/inspect/submitted-scanner.ts');
   thread.scanner ??= new SubmittedScanner({ core, clock, hostname, setting, log });
   const mailId = submission.mailId ?? timeOrderedId(clock.nowMs(), context.random);

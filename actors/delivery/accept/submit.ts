@@ -62,6 +62,8 @@ export interface Submission extends WithTlsRequest {
   readonly isBounce?: true;
   /** True if the calendars of the recipients already have the change that it reports. */
   readonly isCalendarNotification?: boolean;
+  /** As in `PlannedPost`. */
+  readonly leftOutMembers?: PlannedPost['leftOutMembers'] | undefined;
   readonly recipients: readonly {
     readonly address: string;
     readonly notify: readonly NotifyOn[] | null;
@@ -204,6 +206,7 @@ export async function submitResolved(
       origin: submission.isBounce ? null : origin,
       isBounce: submission.isBounce,
       isCalendarNotification: submission.isCalendarNotification,
+      leftOutMembers: submission.leftOutMembers,
       account: submission.account,
       received: (recipient) => receivedOf(submission.received, message.mailId, recipient),
       sign: submission.signs ? signatureOf : undefined,

@@ -33,6 +33,7 @@ export interface Intake extends CopiedMail, Pick<FilteredMail, 'smtpUtf8' | 'isS
   readonly assessment?: Assessment;
   /** Returns DKIM lines. Absent for mail that does not originate here. */
   readonly sign?: ((bytes: Uint8Array, bodyHash?: string) => Promise<string>) | undefined;
+  readonly leftOutMembers?: PlannedPost['leftOutMembers'] | undefined;
   readonly tracked?: Pick<Screened, 'ownFields' | 'sharedFields'> | undefined;
 }
 
@@ -165,6 +166,7 @@ export class BranchBuilder {
       localLines,
       outgoing,
       ...(junk && { junk }),
+      ...(this.#intake.leftOutMembers && { leftOutMembers: this.#intake.leftOutMembers }),
       ...(author !== null && { allowableAuthor: author }),
     };
     return { message, local, remote, outgoing: remote.length === 0 ? null : outgoing, post, facts };

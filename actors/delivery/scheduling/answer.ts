@@ -5,11 +5,14 @@ import { parseSender } from '../../mail/address.ts';
 import { newProperty, withAdded } from '../../mail/calendar/edit.ts';
 import type { Answer } from '../../mail/calendar/invitation.ts';
 import { withDefaultReminders } from '../../user-data/collection-access/default-reminders.ts';
-import { applyMessage, type Version } from './apply.ts';
+import { partyAt } from '../../user-data/collection-access/people.ts';
+import { applyMessage, stampOf, type Version } from './apply.ts';
+import { confirmedSequenceOf, organisedOf, withNotesOf } from './guest-copy.ts';
 import {
   answerIn,
   attendeeOf,
-  essenceOf,
+  differsAt,
+  hasMoved,
   having,
   isCancelled,
   isRegular,
@@ -17,11 +20,21 @@ import {
   sequenceOf,
   withAnswer,
   withoutParameters,
+  withSequence,
 } from './meeting.ts';
 import { exceptionsMax, type SchedulingContext } from './message.ts';
-import { historyOf } from './receive.ts';
 import { startTasks } from './run-tasks.ts';
-import { attendingAddress, checkedItem, copyOf, isOwnAddress, putOf, tasksFor, untilWritten, write } from './stored.ts';
+import {
+  attendingAddress,
+  checkedItem,
+  copyOf,
+  historyOf,
+  isOwnAddress,
+  putOf,
+  tasksFor,
+  untilWritten,
+  write,
+} from './stored.ts';
 
 interface Answering {
   readonly account: AccountFacts;
@@ -31,6 +44,8 @@ interface Answering {
   readonly address: string;
   readonly answer: Answer;
   readonly comment?: string | undefined;
+  /** True if the user has confirmed that an outside meeting has a new organiser. */
+  readonly takesOver?: boolean | undefined;
 }
 
 /** The state of an invitation in the calendar. */
@@ -50,15 +65,36 @@ const outdated = {
 };
 
 /** Returns the later of the stored meeting and the invitation, or null if their organisers differ. */
-function latestOf(stored: Meeting, versions: readonly Version[], message: Meeting, own: string): Meeting | null {
-  const arrival = { method: 'REQUEST', message, sender: message.organiser, own, isDirect: false } as const;
-  const applied = applyMessage(stored, versions, arrival);
+function latestOf(
+  copy: Meeting,
+  versions: readonly Version[],
+  message: Meeting,
+  own: string,
+  formerOrganiser?: string,
+): Meeting | null {
+  const sender = message.organiser;
+  const applied = applyMessage(copy, versions, {
+    method: 'REQUEST',
+    message,
+    sender,
+    own,
+    isDirect: false,
+    formerOrganiser,
+  });
   if (applied === 'notAuthorised') return null;
 
-  const isNewer = [...stored.align(message)].some(
-    ([key, part]) => !stored.at(key) || sequenceOf(part) > sequenceOf(stored.at(key)!),
-  );
-  return applied !== 'outdated' && isNewer ? applied.meeting : stored;
+  const stored = organisedOf(copy);
+  // A booking service moves a meeting without raising SEQUENCE.
+  const isNewer = [...stored.align(message)].some(([key, part]) => {
+    const old = stored.at(key);
+    if (old === undefined || sequenceOf(part) > sequenceOf(old)) return true;
+    return (
+      sequenceOf(part) >= confirmedSequenceOf(old) && stampOf(part) > stampOf(old) && hasMoved(stored, message, key)
+    );
+  });
+  return applied !== 'outdated' && (isNewer || stored.organiser !== sender)
+    ? applied.meeting
+    : withNotesOf(copy, stored);
 }
 
 /** Decides as `answerInvitation` would. `latest` has the event at its current time. */
@@ -92,18 +128,18 @@ export async function standingOf(
   const latest = key === null ? current : current.withParts([part]);
   if (current.timeOf(part) !== message.timeOf(asked)) return { ...unknown, change: 'moved', latest };
 
-  const change = essenceOf(current, part) === essenceOf(message, asked) ? null : 'details';
+  const change = differsAt(organisedOf(current), message, key) ? 'details' : null;
   return { change, isStored, answer: answers.find((each) => each === answerIn(part, own)) ?? null, latest };
 }
 
 /**
  * The user's answer stands in for the authentication of the message. Even so, it changes a stored meeting only if it has the same
- * organiser and a higher SEQUENCE.
+ * organiser, and a higher SEQUENCE or a later stamp and another time.
  * @throws {OperationError} `invitationOutdated`, `meetingExists`, or a refusal of `readItem`
  */
 export async function answerInvitation(
   context: SchedulingContext,
-  { account, text, address, answer, comment }: Answering,
+  { account, text, address, answer, comment, takesOver }: Answering,
 ): Promise<void> {
   const owner = account.mailboxId;
   const message = new Meeting(checkedItem(Meeting.of(text).text, 'calendar').component);
@@ -120,7 +156,11 @@ export async function answerInvitation(
     const memo = await historyOf(context, owner, uid, organiser);
     const copy = await copyOf(context, owner, uid);
     const stored = copy?.meeting ?? Meeting.of(null);
-    const current = latestOf(stored, memo.value.versions, message, own);
+    // The meeting of an account here changes hands only on this server.
+    const isReplaced =
+      takesOver && stored.organiser !== organiser && (await partyAt(context, stored.organiser)) === null;
+    const base = isReplaced ? stored.map((part) => withSequence(part, 0)) : stored;
+    const current = latestOf(base, memo.value.versions, message, own, isReplaced ? stored.organiser : undefined);
     if (current === null)
       return refused('meetingExists', {
         problem: 'Your calendar has this event with another organiser.',

@@ -8,6 +8,7 @@ import { type Component, firstOf, textOf } from '../../mail/calendar/content-lin
 import { withProperty } from '../../mail/calendar/edit.ts';
 import { changesFuture } from '../../mail/calendar/occurrences.ts';
 import { dateText, utcText, wallTimeOf } from '../../mail/calendar/values.ts';
+import { confirmedSequenceOf, deletedDatesOf, organisedOf, withDeletedDates, withNotesOf } from './guest-copy.ts';
 import {
   addressOf,
   answered,
@@ -19,6 +20,7 @@ import {
   isCancelled,
   isRegular,
   type Key,
+  keysOf,
   type Meeting,
   mapPeople,
   repetitionOf,
@@ -36,6 +38,8 @@ export interface Version {
   readonly sequence: number;
   readonly stampMs: number;
   readonly isCancelled: boolean;
+  /** As in `Arrival`. */
+  readonly isDirect?: true;
 }
 
 export interface Arrival {
@@ -61,7 +65,7 @@ type Versions = ReadonlyMap<Key, Version>;
 const versionsMax = 100;
 const validAnswer = /^(?:ACCEPTED|DECLINED|TENTATIVE|DELEGATED|NEEDS-ACTION|COMPLETED|IN-PROCESS)$/;
 
-const stampOf = (part: Component): number => wallTimeOf(textOf(part, 'DTSTAMP')) ?? 0;
+export const stampOf = (part: Component): number => wallTimeOf(textOf(part, 'DTSTAMP')) ?? 0;
 
 function isOutdated(stored: Meeting, versions: Versions, { method }: Arrival, key: Key, part: Component): boolean {
   const sequence = sequenceOf(part);
@@ -71,7 +75,15 @@ function isOutdated(stored: Meeting, versions: Versions, { method }: Arrival, ke
     if (order < 0 || (order === 0 && method === 'REQUEST' && known.isCancelled)) return true;
   }
   if (method === 'REPLY') return false;
-  if (sequence < sequenceOf(stored.parts.get(key) ?? part)) return true;
+
+  // The mail to a group also reaches the members whose calendars have the change already.
+  const covers = (each: Version): boolean => each.sequence >= sequence && each.stampMs >= stampOf(part);
+  if ([...versions.values()].some((each) => each.isDirect && covers(each))) return true;
+
+  // The guest's client can have written the stored number.
+  const old = stored.parts.get(key) ?? part;
+  const outranksOrganiser = known !== undefined || sequence >= confirmedSequenceOf(old);
+  if (sequence < sequenceOf(old) && !(outranksOrganiser && stampOf(part) > stampOf(old))) return true;
 
   // An occurrence counts its SEQUENCE by itself, so only the time tells whether the series has replaced it.
   const series = key === null ? undefined : versions.get(null);
@@ -88,16 +100,45 @@ function answersCurrentTime(stored: Meeting, message: Meeting, key: Key, reply: 
   return isSameTime || sequenceOf(reply) >= sequenceOf(part);
 }
 
-function withReplies(stored: Meeting, versions: Versions, { sender }: Arrival, replies: Parts): Meeting {
-  const parts = new Map(stored.parts);
-  const record = (key: Key, reply: Component): void => {
-    const changed = mapPeople(stored.at(key)!, 'ATTENDEE', (attendee, address) =>
-      address === sender
-        ? having(having(answered(attendee, answerIn(reply, sender)), 'RSVP', ''), 'SCHEDULE-STATUS', '2.0')
-        : attendee,
-    );
-    parts.set(key, changed);
+const withReply = (part: Component, sender: string, answer: string): Component =>
+  mapPeople(part, 'ATTENDEE', (attendee, address) => {
+    if (address !== sender) return attendee;
+    if (answer === unanswered) return having(answered(attendee, answer), 'RSVP', 'TRUE');
+    return having(having(answered(attendee, answer), 'RSVP', ''), 'SCHEDULE-STATUS', '2.0');
+  });
+
+/** A colleague's reply has all their answers. One for another time is ignored: the guest gets that change, and then replies again. */
+function withAllReplies(stored: Meeting, { message, sender }: Arrival): Meeting {
+  const answerAt = (key: Key, part: Component): string | undefined => {
+    const reply = message.parts.get(key) ?? message.at(key);
+    if (reply === undefined) return key !== null && message.excluded.has(key) ? 'DECLINED' : undefined;
+
+    const isSameTime = key === null ? !hasMoved(message, stored, null) : stored.timeOf(part) === message.timeOf(reply);
+    const answer = answerIn(reply, sender);
+    return (isSameTime || isCancelled(part)) && attendeeOf(reply, sender) && validAnswer.test(answer)
+      ? answer
+      : undefined;
   };
+
+  const parts = new Map(stored.parts);
+  for (const key of keysOf(stored, message)) {
+    const part = stored.at(key);
+    const answer = part && attendeeOf(part, sender) && answerAt(key, part);
+    if (!part || !answer) continue;
+
+    const isChanged = answer !== answerIn(parts.get(key) ?? parts.get(null), sender);
+    if (isChanged) parts.set(key, withReply(part, sender, answer));
+  }
+  return stored.withParts(parts.values());
+}
+
+function withReplies(stored: Meeting, versions: Versions, arrival: Arrival, replies: Parts): Meeting {
+  const { sender, isDirect } = arrival;
+  if (isDirect) return withAllReplies(stored, arrival);
+
+  const parts = new Map(stored.parts);
+  const record = (key: Key, reply: Component): void =>
+    void parts.set(key, withReply(stored.at(key)!, sender, answerIn(reply, sender)));
 
   // The sender does not know the overrides that other people's answers have added.
   const forSeries = replies.get(null);
@@ -146,7 +187,8 @@ function combined(stored: Meeting, versions: Versions, { message, isDirect }: Ar
   if (master === undefined) {
     const { master: old } = stored.series;
     const kept = old && isCancelled(old) ? [] : stored.parts;
-    return (stored.isEmpty ? message : stored).withParts(new Map([...kept, ...requests]).values(), message);
+    const all = (stored.isEmpty ? message : stored).withParts(new Map([...kept, ...requests]).values(), message);
+    return all.including(requests.keys());
   }
 
   const isMoved = stored.parts.has(null) && hasMoved(stored, message, null);
@@ -171,20 +213,33 @@ function absentKeys(stored: Meeting, next: Meeting): Key[] {
   return keys.some((key) => stored.parts.has(key)) ? keys.filter((key) => key !== null && !stored.parts.has(key)) : [];
 }
 
+/** Returns the occurrences that stay deleted, each with its time. One that the organiser moves needs a new answer. */
+function stillDeleted(stored: Meeting, next: Meeting, { isDirect }: Arrival, requests: Parts): Map<number, string> {
+  const whole = next.including(requests.has(null) ? [] : stored.excluded);
+  const stays = ([key, time]: [number, string]): boolean => {
+    const part = whole.at(key);
+    const isUnnamed = !isDirect && !requests.has(key) && !hasMoved(stored, next, null);
+    return part !== undefined && (isUnnamed || next.timeOf(part) === time);
+  };
+  return new Map([...deletedDatesOf(stored)].filter(stays));
+}
+
 function withRequests(stored: Meeting, versions: Versions, arrival: Arrival, requests: Parts): Meeting {
   const { own, isDirect } = arrival;
   const current = combined(stored, versions, arrival, requests);
 
-  // The attendee's own overrides carry an answer or an alarm for one occurrence.
-  const ownKeys = [...stored.parts.keys()].filter(
-    (key) => !current.parts.has(key) && isRegular(stored, key) && !hasMoved(stored, current, key),
-  );
-  const all = current.withParts([...current.parts.values(), ...ownKeys.flatMap((key) => current.at(key) ?? [])]);
-  const removed = absentKeys(stored, all).filter(
-    (key) => all.parts.has(key) && answerIn(all.at(key), own) === 'DECLINED',
+  // The attendee's own overrides carry an answer or an alarm for one occurrence. One that returns has no answer yet.
+  const ownKeys = [...stored.parts.keys()].filter((key) => isRegular(stored, key) && !hasMoved(stored, current, key));
+  const returning = isDirect || hasMoved(stored, current, null) ? [] : stored.excluded;
+  const added = [...ownKeys, ...returning].flatMap((key) => (current.parts.has(key) ? [] : (current.at(key) ?? [])));
+  const all = current.withParts([...current.parts.values(), ...added]);
+  // A room and the copy of an earlier release have no record of what they have removed.
+  const recorded = deletedDatesOf(stored);
+  const declined = absentKeys(stored, all).filter(
+    (key) => !recorded.has(key!) && current.parts.has(key) && answerIn(all.at(key), own) === 'DECLINED',
   );
 
-  return all.without(removed).map((part, key) => {
+  const next = all.without(declined).map((part, key) => {
     if (part === stored.parts.get(key)) return part;
 
     const old = stored.at(key);
@@ -197,6 +252,7 @@ function withRequests(stored: Meeting, versions: Versions, arrival: Arrival, req
     const secrecy = personal && firstOf(personal, 'CLASS');
     return secrecy && secrecy.value.toUpperCase() !== 'PUBLIC' ? withProperty(copy, secrecy) : copy;
   });
+  return withDeletedDates(next, stillDeleted(stored, all, arrival, requests));
 }
 
 function isAuthorised(stored: Meeting, { method, message, sender, own, formerOrganiser }: Arrival): boolean {
@@ -211,8 +267,9 @@ function isAuthorised(stored: Meeting, { method, message, sender, own, formerOrg
 }
 
 /** @param seen the versions that earlier calls have returned for this sender and UID */
-export function applyMessage(stored: Meeting, seen: readonly Version[], arrival: Arrival): Applied {
+export function applyMessage(copy: Meeting, seen: readonly Version[], arrival: Arrival): Applied {
   const { method, message, sender, isDirect } = arrival;
+  const stored = organisedOf(copy);
   if (!isAuthorised(stored, arrival)) return 'notAuthorised';
 
   const versions = new Map(seen.map((each) => [each.key, each]));
@@ -223,8 +280,15 @@ export function applyMessage(stored: Meeting, seen: readonly Version[], arrival:
     const isInvited = attendeeOf(part, sender) !== undefined && attendeeOf(stored.at(key), sender) !== undefined;
     return isInvited && validAnswer.test(answerIn(part, sender)) && answersCurrentTime(stored, message, key, part);
   };
-  const parts = new Map([...stored.align(message)].filter(counts));
-  if (parts.size === 0 || (method !== 'REPLY' && message.parts.has(null) && !parts.has(null))) return 'outdated';
+  // Booking services count SEQUENCE only in their invitations.
+  const numbered = ([key, part]: [Key, Component]): [Key, Component] => {
+    const old = method === 'CANCEL' && sequenceOf(part) === 0 ? stored.at(key) : undefined;
+    return [key, old && stampOf(old) > 0 && stampOf(part) > stampOf(old) ? withSequence(part, sequenceOf(old)) : part];
+  };
+  const parts = new Map([...stored.align(message)].map(numbered).filter(counts));
+  const isComplete = isDirect && method === 'REPLY';
+  if (parts.size === 0 && !isComplete) return 'outdated';
+  if (method !== 'REPLY' && message.parts.has(null) && !parts.has(null)) return 'outdated';
 
   const meeting =
     method === 'CANCEL'
@@ -232,10 +296,16 @@ export function applyMessage(stored: Meeting, seen: readonly Version[], arrival:
       : (method === 'REPLY' ? withReplies : withRequests)(stored, versions, arrival, parts);
   for (const [key, part] of parts) {
     versions.delete(key);
-    versions.set(key, { key, sequence: sequenceOf(part), stampMs: stampOf(part), isCancelled: method === 'CANCEL' });
+    versions.set(key, {
+      key,
+      sequence: sequenceOf(part),
+      stampMs: stampOf(part),
+      isCancelled: method === 'CANCEL',
+      ...(isDirect && { isDirect }),
+    });
   }
   return {
-    meeting,
+    meeting: withNotesOf(copy, meeting),
     versions: [...versions.values()].filter(({ key }, at) => key === null || at >= versions.size - versionsMax),
   };
 }

@@ -20,6 +20,7 @@ import { MemberWalk } from '../routing/member-walk.ts';
 import { admissionOf } from '../routing/posting.ts';
 import { addressOf, attendeeOf, having, isServerScheduled, type Meeting, mapPeople, unanswered } from './meeting.ts';
 import { attendeesMax, type SchedulingContext } from './message.ts';
+import { uninvitedOf } from './revise.ts';
 
 /** Returns the address of the group through which a person is invited, or ''. */
 export function groupOf(attendee: Property | undefined): string {
@@ -62,21 +63,30 @@ async function colleaguesIn(
   return found.flatMap((each) => (each?.enabled && isSameDomain(each, organiser) ? each : []));
 }
 
+interface Versions {
+  readonly stored: Meeting;
+  readonly sent: Meeting;
+  /** False if the client may never have read the members that the server has added. */
+  readonly isComplete: boolean;
+}
+
 /** Expands a group that has none of its members beside it, and removes the members of a group that was removed. */
 export async function withGroupMembers(
   context: SchedulingContext,
   organiser: User,
-  stored: Meeting,
-  sent: Meeting,
+  { stored, sent, isComplete }: Versions,
 ): Promise<Meeting> {
   let meeting = sent.map((part, key) =>
-    mapPeople(part, 'ATTENDEE', (attendee) => {
-      const group = groupOf(attendee);
-      return group !== '' && attendeeOf(stored.at(key), group) && !attendeeOf(part, group) ? null : attendee;
+    mapPeople(part, 'ATTENDEE', (attendee, address) => {
+      // Android drops MEMBER.
+      const group = groupOf(attendee) || groupOf(attendeeOf(stored.at(key), address));
+      if (group !== '' && attendeeOf(stored.at(key), group) && !attendeeOf(part, group)) return null;
+      return group === groupOf(attendee) ? attendee : having(attendee, 'MEMBER', `mailto:${group}`);
     }),
   );
 
-  const expanded = new Set([...meeting.attendees.values()].map(groupOf));
+  const invited = stored.attendees;
+  const expanded = new Set([...meeting.attendees.values(), ...(isComplete ? invited.values() : [])].map(groupOf));
   const candidates = [...meeting.attendees].filter(
     ([address, line]) => isServerScheduled(line) && !expanded.has(address),
   );
@@ -87,13 +97,17 @@ export async function withGroupMembers(
     const [group, line] = candidates[at]!;
     const members = await colleaguesIn(context, organiser, party.id, attendeesMax - meeting.attendees.size);
     const parameters = { PARTSTAT: unanswered, RSVP: 'TRUE', MEMBER: `mailto:${group}` };
-    const lines = members.map(({ address, displayName }) =>
-      having(
-        having(newProperty('ATTENDEE', `mailto:${address}`, parameters), 'CN', displayName),
-        'ROLE',
-        parameterOf(line, 'ROLE'),
-      ),
-    );
+    const uninvited = uninvitedOf(stored.isEmpty ? sent : stored);
+    const isWanted = ({ address }: User): boolean => !uninvited.has(address) || uninvited.has(group);
+    const lines = members
+      .filter(isWanted)
+      .map(({ address, displayName }) =>
+        having(
+          having(newProperty('ATTENDEE', `mailto:${address}`, parameters), 'CN', displayName),
+          'ROLE',
+          parameterOf(line, 'ROLE'),
+        ),
+      );
     meeting = meeting.map((part) =>
       attendeeOf(part, group) ? withAdded(part, ...lines.filter((each) => !attendeeOf(part, addressOf(each)))) : part,
     );

@@ -1,11 +1,9 @@
 /** An event or task with an organiser, read as its parts: the master and each changed occurrence. Nothing here has side effects. */
-import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import { parseSender } from '../../mail/address.ts';
 import {
   type Component,
   componentsOf,
   firstOf,
-  linesOf,
   type Property,
   parameterOf,
   parseCalendar,
@@ -20,12 +18,14 @@ import {
   withParameter,
   withProperty,
   withoutProperties,
+  withValue,
 } from '../../mail/calendar/edit.ts';
 import { personOf } from '../../mail/calendar/invitation.ts';
-import { allTime, eachOccurrence, listedDates, type Occurrence, rulesOf } from '../../mail/calendar/occurrences.ts';
+import { listedDates } from '../../mail/calendar/occurrences.ts';
 import { keyOf, membersOf, Series } from '../../mail/calendar/series.ts';
 import { utcText, wallTimeOf } from '../../mail/calendar/values.ts';
 import type { Method } from './message.ts';
+import { RegularDates, timeNames } from './regular-dates.ts';
 
 /** The key of an occurrence (`series.ts`), or null for the master. */
 export type Key = number | null;
@@ -56,7 +56,7 @@ export const answerOf = (attendee: Property | undefined): string =>
   parameterOf(attendee, 'PARTSTAT').toUpperCase() || unanswered;
 export const answerIn = (part: Component | undefined, address: string): string => answerOf(attendeeOf(part, address));
 export const isCancelled = (part: Component): boolean => textOf(part, 'STATUS').toUpperCase() === 'CANCELLED';
-export const sequenceOf = (part: Component): number => Number(/^\d{1,10}$/.exec(textOf(part, 'SEQUENCE'))?.[0] ?? 0);
+export const sequenceOf = (part: Component): number => Number(/^\d{1,15}$/.exec(textOf(part, 'SEQUENCE'))?.[0] ?? 0);
 
 /** RFC 6638 §7.1 */
 export const isServerScheduled = (person: Property | undefined): boolean =>
@@ -113,46 +113,33 @@ export function withPersonal(part: Component, own: Component | undefined): Compo
   };
 }
 
+/** The server keeps its records about an item in lines that start with this. No client or message can change them. */
+export const recordPrefix = 'X-RINGPOST-';
+
+export const withoutRecords = (part: Component): Component => ({
+  ...part,
+  properties: part.properties.filter(({ name }) => !name.startsWith(recordPrefix)),
+});
+
+/** RFC 6047 §2.3. iCloud names a person by a path. */
+const withMailto = (person: Property, address: string): Property =>
+  address === '' || /^mailto:/i.test(person.value.trim())
+    ? person
+    : withValue(person, `mailto:${personOf(person)[0]!.email}`);
+
 /** Returns a part as other people get it (RFC 6638 §7). */
-export const asShared = (part: Component): Component =>
-  withoutParameters(withPersonal(part, undefined), 'SCHEDULE-AGENT', 'SCHEDULE-STATUS', 'SCHEDULE-FORCE-SEND');
-
-type Finder = (key: number) => Occurrence | null;
-
-const finders = new LruCache<string, Finder>(4);
-const timeNames = ['DTSTART', 'DTEND', 'DUE', 'DURATION', 'RRULE', 'RDATE'];
-
-/**
- * Looks up occurrences without regard to exclusions. One search can be as slow as expanding the entire rule, so all versions and
- * copies of a meeting share one walk through it.
- */
-function finderOf(calendar: Component, { name, properties }: Component): Finder {
-  const master = { name, properties: properties.filter((each) => timeNames.includes(each.name)), components: [] };
-  const bare = { name: calendar.name, properties: [], components: [...componentsOf(calendar, 'VTIMEZONE'), master] };
-  const signature = linesOf(bare).join('\n');
-  const known = finders.get(signature);
-  if (known !== undefined) return known;
-
-  const series = new Series(bare);
-  const walk = eachOccurrence(series, allTime, null);
-  const found = new Map<number, Occurrence>();
-  // The listed dates come first, and then those of the rule in order.
-  const unorderedCount = rulesOf(master, 'RRULE').length > 1 ? Infinity : listedDates(series, 'RDATE').length;
-  let reachedKey = -Infinity;
-
-  const finder: Finder = (key) => {
-    while (reachedKey < key && !found.has(key)) {
-      const next = walk.next();
-      if (next.done || next.value === null) break;
-
-      found.set(keyOf(next.value.start), next.value);
-      if (found.size > unorderedCount) reachedKey = keyOf(next.value.start);
-    }
-    return found.get(key) ?? null;
-  };
-  finders.set(signature, finder);
-  return finder;
+export function asShared(part: Component): Component {
+  const common = withoutRecords(withPersonal(part, undefined));
+  const named = mapPeople(mapPeople(common, 'ATTENDEE', withMailto), 'ORGANIZER', withMailto);
+  return withoutParameters(named, 'SCHEDULE-AGENT', 'SCHEDULE-STATUS', 'SCHEDULE-FORCE-SEND');
 }
+
+/** Returns the lines with these names in a form that can be compared. */
+export const linesNamed = ({ properties }: Component, names: readonly string[]): string =>
+  properties
+    .flatMap(({ name, line }) => (names.includes(name) ? line : []))
+    .sort()
+    .join('\n');
 
 export class Meeting {
   readonly calendar: Component;
@@ -165,7 +152,7 @@ export class Meeting {
   readonly organiser: string;
   readonly #derived = new Map<number, Component | undefined>();
   #excluded: ReadonlySet<number> | undefined;
-  #finder: Finder | undefined;
+  #dates: RegularDates | undefined;
   #text: string | undefined;
 
   constructor(calendar: Component) {
@@ -205,6 +192,17 @@ export class Meeting {
     ));
   }
 
+  /** Undefined without a master. */
+  get dates(): RegularDates | undefined {
+    const { master } = this.series;
+    return (this.#dates ??= master && RegularDates.of(this.calendar, master));
+  }
+
+  /** The highest of all parts. */
+  get sequence(): number {
+    return Math.max(0, ...[...this.parts.values()].map(sequenceOf));
+  }
+
   /** The number of changed, added and excluded occurrences. */
   get exceptionCount(): number {
     return this.series.overrides.size + this.excluded.size + listedDates(this.series, 'RDATE').length;
@@ -222,7 +220,7 @@ export class Meeting {
     if (master === undefined || this.excluded.has(key)) return undefined;
 
     if (!this.#derived.has(key)) {
-      const found = (this.#finder ??= finderOf(this.calendar, master))(key);
+      const found = this.dates!.find(key);
       this.#derived.set(
         key,
         found?.recurrenceId ? overrideOf(this.series, { ...found, component: master }) : undefined,
@@ -270,6 +268,14 @@ export class Meeting {
     });
   }
 
+  /** Takes back the exclusion of these occurrences. */
+  including(keys: Iterable<Key>): Meeting {
+    const included = new Set(keys);
+    const others = [...this.excluded].filter((key) => !included.has(key));
+    if (others.length === this.excluded.size) return this;
+    return this.map((part) => withoutProperties(part, 'EXDATE')).without(others);
+  }
+
   /** Returns the start and end of a part in a form that can be compared. */
   timeOf(part: Component): string {
     const start = this.series.startOf(part);
@@ -307,32 +313,69 @@ export function repetitionOf(part: Component): { pattern: string; count: number;
   };
 }
 
-/** True if a part takes time that it did not take before (RFC 6638 §3.2.8). EXDATE is left to the caller. */
+/** Two endless series that agree this far agree on their rule and, through a year, on their zone. */
+const endlessDatesMax = 400;
+
+/** Yields the regular occurrences of `after`, and whether the master of `before` lacks each. Its EXDATE is left to the caller. */
+export function* comparedDates(before: Meeting, after: Meeting): Generator<{ key: number; isNew: boolean }> {
+  const { dates } = after;
+  let countLeft = dates?.isEndless && before.dates?.isEndless ? endlessDatesMax : Infinity;
+  for (const [key, { endMs }] of dates?.entries() ?? []) {
+    if (countLeft-- === 0) return;
+    if (!after.excluded.has(key)) yield { key, isNew: before.dates?.find(key)?.endMs !== endMs };
+  }
+}
+
+/** Yields the regular occurrences that only `after` has, however the two write their rules, ends and zones. */
+export function* newDates(before: Meeting, after: Meeting): Generator<number> {
+  const old = before.at(null);
+  const master = after.at(null);
+  const isSameText = old && master && linesNamed(old, timeNames) === linesNamed(master, timeNames);
+  if (isSameText && before.timeOf(old) === after.timeOf(master)) return;
+
+  for (const { key, isNew } of comparedDates(before, after)) if (isNew) yield key;
+}
+
+export const hasNewDate = (before: Meeting, after: Meeting): boolean => newDates(before, after).next().done !== true;
+
+/** True if a part takes time that it did not take before (RFC 6638 §3.2.8). A new occurrence with a part of its own counts there. */
 export function hasMoved(before: Meeting, after: Meeting, key: Key): boolean {
   const old = before.at(key);
   const part = after.at(key);
   if (part === undefined || isCancelled(part)) return false;
-  if (old === undefined || isCancelled(old) || before.timeOf(old) !== after.timeOf(part)) return true;
-  if (key !== null) return false;
+  if (old === undefined || isCancelled(old)) return true;
 
-  const was = repetitionOf(old);
-  const is = repetitionOf(part);
-  const dates = new Set(listedDates(before.series, 'RDATE').map(({ start }) => keyOf(start)));
-  const hasNewDate = listedDates(after.series, 'RDATE').some(({ start }) => !dates.has(keyOf(start)));
-  return hasNewDate || is.pattern !== was.pattern || is.count > was.count || is.untilMs > was.untilMs;
+  const hasOtherTime = before.timeOf(old) !== after.timeOf(part);
+  if (key !== null) return hasOtherTime;
+
+  for (const date of newDates(before, after)) if (hasOtherTime || !after.parts.has(date)) return true;
+  return false;
 }
 
-const announcedNames = ['SUMMARY', 'LOCATION', 'DESCRIPTION', 'URL', 'ATTACH', 'CONFERENCE', 'RDATE'];
+/** The texts and links of a meeting. */
+export const contentNames: readonly string[] = ['SUMMARY', 'LOCATION', 'DESCRIPTION', 'URL', 'ATTACH', 'CONFERENCE'];
 
-/** Returns the facts of a part whose change is worth a message. */
-export function essenceOf(meeting: Meeting, part: Component | undefined): string {
-  if (part === undefined) return '';
-  const values = announcedNames.map((name) =>
+/** Leaves out how a client escapes and trims them. */
+export const valuesOf = (part: Component, name: string): string =>
+  JSON.stringify(
     propertiesOf(part, name)
       .flatMap(({ value }) => value.replaceAll('\\', '').trim() || [])
       .sort(),
   );
-  return JSON.stringify([meeting.organiser, meeting.timeOf(part), repetitionOf(part), isCancelled(part), values]);
+
+const contentOf = (meeting: Meeting, part: Component): string =>
+  JSON.stringify([meeting.organiser, isCancelled(part), contentNames.map((name) => valuesOf(part, name))]);
+
+/** Returns the facts of one occurrence whose change is worth a message. */
+export const essenceOf = (meeting: Meeting, part: Component | undefined): string =>
+  part === undefined ? '' : `${meeting.timeOf(part)} ${contentOf(meeting, part)}`;
+
+/** True if the change of an occurrence, or of the series, is worth a message. */
+export function differsAt(before: Meeting, after: Meeting, key: Key): boolean {
+  const old = before.at(key);
+  const part = after.at(key);
+  if (key !== null || !old || !part) return essenceOf(before, old) !== essenceOf(after, part);
+  return contentOf(before, old) !== contentOf(after, part) || hasNewDate(before, after) || hasNewDate(after, before);
 }
 
 /** True for an override that differs from its series only in who attends, or in personal lines. */

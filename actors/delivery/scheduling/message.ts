@@ -37,6 +37,8 @@ export interface OutgoingMail extends Pick<MeetingChange, 'isByOperator' | 'tlsR
   readonly isUpdate: boolean;
   /** The calendar of a colleague already has the change. */
   readonly recipients: readonly { readonly address: string; readonly isColleague: boolean }[];
+  /** The people who must not get it as members of a group. */
+  readonly leftOut?: readonly string[];
 }
 
 /** A change of a meeting in the owner's calendar. The messages are derived from it, because they can be far larger. */
@@ -47,8 +49,11 @@ export interface MeetingChange extends WithTlsRequest {
   readonly sender: string;
   readonly before: string | null;
   readonly after: string | null;
-  /** The DTSTAMP of the messages. */
   readonly stampMs: number;
+  /** The DTSTAMP of the messages, if `stampMs` is not later than that of earlier ones. */
+  readonly messageStampMs?: number;
+  /** The people whom a guest has added. */
+  readonly forwardedTo?: readonly string[];
   /** The addresses with SCHEDULE-FORCE-SEND. */
   readonly forced?: readonly string[];
   /** The address of the person who wrote to a shared calendar. */

@@ -1,12 +1,14 @@
 /** Decides which messages the change of a meeting causes (RFC 6638 §3.2.1, §3.2.2). Nothing here has side effects. */
 import { type Component, firstOf } from '../../mail/calendar/content-lines.ts';
-import { escaped, withoutProperties, withParameter, withProperty } from '../../mail/calendar/edit.ts';
+import { escaped, withAdded, withoutProperties, withParameter, withProperty } from '../../mail/calendar/edit.ts';
 import type { Task } from '../../user-data/collections/protocol.ts';
+import { deletedDatesOf, organisedOf } from './guest-copy.ts';
 import {
   answerIn,
   asShared,
   attendeeOf,
-  essenceOf,
+  contentNames,
+  differsAt,
   having,
   isCancelled,
   isRegular,
@@ -26,11 +28,13 @@ import type { ItipMessage, MeetingChange, Method, TaskPayload } from './message.
 /** The news for recipients who attend the same occurrences. */
 export interface Dispatch {
   readonly recipients: readonly string[];
-  /** The one message that brings a colleague's calendar up to date. A REQUEST has all that they attend. */
+  /** The one message that brings a colleague's calendar up to date. A REQUEST has all that they attend, and a REPLY all answers. */
   readonly direct: ItipMessage;
   /** The messages for mail. Empty if the change is not worth anyone's attention. */
   readonly notices: readonly ItipMessage[];
   readonly isUpdate: boolean;
+  /** Set if a guest passes the invitation on. Only the organiser may write to the calendars of colleagues. */
+  readonly isForward?: true;
 }
 
 /** Outlook reads one occurrence from a message. More than these share one, so that a change causes no flood. */
@@ -39,7 +43,17 @@ const repliedNames = new Set(
   'UID RECURRENCE-ID SEQUENCE DTSTART DTEND DUE DURATION RRULE SUMMARY CLASS ORGANIZER ATTENDEE'.split(' '),
 );
 
-function messageOf({ sender, sentBy, stampMs }: MeetingChange, method: Method, meeting: Meeting): ItipMessage {
+const forwardedNames = new Set([...repliedNames, ...contentNames, 'RDATE', 'EXDATE', 'STATUS']);
+
+const withOnly = (part: Component, names: ReadonlySet<string>): Component => ({
+  name: part.name,
+  properties: part.properties.filter(({ name }) => names.has(name)),
+  components: [],
+});
+
+function messageOf(change: MeetingChange, method: Method, meeting: Meeting): ItipMessage {
+  const { sender, sentBy } = change;
+  const stampMs = change.messageStampMs ?? change.stampMs;
   const sign = (part: Component): Component =>
     mapPeople(part, method === 'REPLY' ? 'ATTENDEE' : 'ORGANIZER', (person) =>
       withParameter(person, 'SENT-BY', `mailto:${sentBy}`),
@@ -101,7 +115,7 @@ function dispatchFor(change: MeetingChange, before: Meeting, after: Meeting, rec
   const direct = messageOf(change, 'REQUEST', view);
   if (lost.includes(null)) return { ...base, direct, notices: [...separately(change, 'CANCEL', old, cancels), direct] };
 
-  const changed = keys.filter((key) => view.at(key) && essenceOf(old, old.at(key)) !== essenceOf(view, view.at(key)));
+  const changed = keys.filter((key) => view.at(key) && differsAt(old, view, key));
   if (changed.some((key) => key === null || old.excluded.has(key))) {
     // A new version of the series does not reset a changed occurrence in all programs.
     const reset = changed
@@ -147,37 +161,63 @@ function* fromOrganiser(change: MeetingChange, before: Meeting, after: Meeting):
   }
 }
 
-function* fromAttendee(change: MeetingChange, before: Meeting, after: Meeting): Generator<Dispatch> {
-  const { sender, comment } = change;
+/** SENT-BY would let the guest speak for the organiser from then on. */
+function forwardOf(
+  { sentBy: _writer, ...change }: MeetingChange,
+  copy: Meeting,
+  recipients: readonly string[],
+): Dispatch {
+  const whole = copy.including(deletedDatesOf(copy).keys());
+  const direct = messageOf(
+    change,
+    'REQUEST',
+    viewOf(whole, recipients[0]!).map((part) => withOnly(part, forwardedNames)),
+  );
+  return { recipients, direct, notices: [direct], isUpdate: false, isForward: true };
+}
+
+function* fromAttendee(change: MeetingChange, stored: Meeting, saved: Meeting): Generator<Dispatch> {
+  const { sender, comment, forwardedTo = [] } = change;
+  const before = organisedOf(stored);
+  const after = organisedOf(saved);
   const meeting = after.isEmpty ? before : after;
   if (!isServerScheduled(meeting.organiserLine)) return;
+  if (forwardedTo.length > 0) yield forwardOf(change, after, forwardedTo);
 
   const isForced = change.forced?.includes(meeting.organiser) === true;
-  const parts = keysOf(before, after).flatMap((key): Component | [] => {
+  const replies = new Map<Key, Component>();
+  const news: Component[] = [];
+  let isWithdrawn = false;
+  for (const key of keysOf(before, after)) {
     const old = before.at(key);
     const kept = after.at(key);
     const part = kept ?? old;
-    if (part === undefined || !attendeeOf(part, sender) || (isCancelled(old ?? part) && isCancelled(part))) return [];
+    if (part === undefined || !attendeeOf(part, sender) || (isCancelled(old ?? part) && isCancelled(part))) continue;
 
     // Android removes an occurrence by marking it as cancelled. A cancellation by the organiser has a higher SEQUENCE.
-    if (old && isCancelled(part) && sequenceOf(part) > sequenceOf(old)) return [];
-    const answer = kept && !isCancelled(kept) ? answerIn(kept, sender) : 'DECLINED';
-    const isKnown = answer === answerIn(old, sender) && (!old || before.timeOf(old) === meeting.timeOf(part));
-    if ((answer === unanswered || isKnown) && !isForced) return [];
+    if (old && isCancelled(part) && sequenceOf(part) > sequenceOf(old)) continue;
 
+    const answer = kept && !isCancelled(kept) ? answerIn(kept, sender) : 'DECLINED';
     const own = mapPeople(withAnswer(part, sender, answer), 'ATTENDEE', (each, address) =>
       address === sender ? having(each, 'RSVP', '') : null,
     );
-    const reply = withProperty(
-      { ...own, properties: own.properties.filter(({ name }) => repliedNames.has(name)) },
-      meeting.organiserLine!,
-    );
-    return comment ? withLine(reply, 'COMMENT', escaped(comment)) : reply;
-  });
-  if (parts.length === 0) return;
+    const bare = withProperty(withOnly(own, repliedNames), meeting.organiserLine!);
+    const reply = comment ? withLine(bare, 'COMMENT', escaped(comment)) : bare;
+    const dates = part.properties.filter(({ name }) => name === 'RDATE' || name === 'EXDATE');
+    replies.set(key, withAdded(reply, ...dates));
 
-  const direct = messageOf(change, 'REPLY', meeting.withParts(parts));
-  const notices = firstOf(parts[0]!, 'RECURRENCE-ID') ? separately(change, 'REPLY', meeting, parts) : [direct];
+    const isKnown = answer === answerIn(old, sender) && (!old || before.timeOf(old) === meeting.timeOf(part));
+    if (isForced || (answer !== unanswered && !isKnown)) news.push(reply);
+    else isWithdrawn ||= answer !== answerIn(old, sender) || old === undefined;
+  }
+  if (news.length === 0 && !isWithdrawn) return;
+
+  // A colleague gets all answers, so the last message leaves both calendars equal.
+  const direct = messageOf(change, 'REPLY', meeting.withParts(replies.values()));
+  const notices =
+    news[0] && !firstOf(news[0], 'RECURRENCE-ID')
+      ? [messageOf(change, 'REPLY', meeting.withParts(news))]
+      : separately(change, 'REPLY', meeting, news);
   yield {
     recipients: [meeting.organiser, ...(change.copiedTo ? [change.copiedTo] : [])],
     direct,

@@ -7,10 +7,10 @@ import type { Room } from '../../directory/collection-directory/protocol.ts';
 import { tlsRequestOf, type WithTlsRequest } from '../../mail/tls-request.ts';
 import { withDefaultReminders } from '../../user-data/collection-access/default-reminders.ts';
 import { accountAt, isSameDomain, roomOf } from '../../user-data/collection-access/people.ts';
-import { collectionsOf, type Memo } from '../../user-data/collections/protocol.ts';
-import { applyMessage, type Version } from './apply.ts';
+import { withValue } from '../../mail/calendar/edit.ts';
+import { applyMessage } from './apply.ts';
 import { tasksForAssistants } from './assistants.ts';
-import { answerIn, isCancelled, Meeting, unanswered } from './meeting.ts';
+import { answerIn, isCancelled, type Key, Meeting, mapPeople, unanswered, withAnswer } from './meeting.ts';
 import { digestOf, type ItipMessage, exceptionsMax, type SchedulingContext, taskOf } from './message.ts';
 import { decideBooking, takesFreeDates } from './rooms.ts';
 import {
@@ -18,6 +18,8 @@ import {
   type Copy,
   checkedItem,
   copyOf,
+  type History,
+  historyOf,
   isOwnAddress,
   newId,
   putOf,
@@ -27,6 +29,7 @@ import {
   type Write,
   write,
 } from './stored.ts';
+import { listedAddressOf, withUnlistedGuest } from './unlisted-guests.ts';
 
 interface Delivery extends WithTlsRequest {
   /** The same in each attempt. */
@@ -43,12 +46,6 @@ interface Delivery extends WithTlsRequest {
   readonly sendsNoMail?: boolean | undefined;
 }
 
-/** The messages that an account has had from one sender about one meeting. */
-interface History {
-  readonly receipts: readonly string[];
-  readonly versions: readonly Version[];
-}
-
 interface Received {
   readonly isAuthorised: boolean;
   readonly isRoom: boolean;
@@ -62,6 +59,8 @@ interface Step extends Delivery {
   readonly copy: Copy | undefined;
   readonly sent: Meeting;
   readonly next: Meeting;
+  /** True if the owner has declined by removing the copy. */
+  readonly wasRemoved: boolean;
 }
 
 /** A sender's tasks run in order, so only a runner that has outlived its claim needs any but the last. */
@@ -69,28 +68,21 @@ const receiptsMax = 16;
 /** Showing each answer to each attendee costs the square of their number. */
 const sharingAttendeesMax = 50;
 
-export async function historyOf(
-  { core, options }: SchedulingContext,
-  owner: string,
-  uid: string,
-  sender: string,
-): Promise<Memo & { readonly value: History }> {
-  const memo = await core.query(collectionsOf(owner), { kind: 'memo', key: digestOf(uid, sender) }, options);
-  return { ...memo, value: (memo.value as History | null) ?? { receipts: [], versions: [] } };
-}
-
 const hasDeclined = (meeting: Meeting, own: string): boolean =>
   [...meeting.parts.values()].every((part) => answerIn(part, own) === 'DECLINED');
 
 function forPerson(
   context: SchedulingContext,
-  { id, message, mayCreate, isQuiet, isDirect, own, copy, sent, next }: Step,
+  { id, message, mayCreate, isQuiet, isDirect, own, copy, sent, next, wasRemoved }: Step,
 ): Write {
   if (copy === undefined && (!mayCreate || next.isEmpty || hasDeclined(next, own))) return {};
 
   const { uid } = next;
   const isReply = message.method === 'REPLY';
-  const changes = next.text === copy?.meeting.text ? [] : [putOf(copy, next, isReply)];
+  const changes =
+    next.text === copy?.meeting.text
+      ? []
+      : [putOf(copy, next, isReply && next.attendees.size === copy?.meeting.attendees.size)];
   if (!isQuiet && (isDirect || changes.length > 0)) {
     const name = `${digestOf(id, newId(context))}.ics`;
     changes.push({
@@ -107,22 +99,26 @@ function forPerson(
     return { changes, tasks: shares ? [taskOf(newId(context), uid, { kind: 'shareAnswers', uid })] : [] };
   }
 
-  // The organiser's copy can lack an answer that still stands, such as after a restore. It gets the answer again.
-  const lacksAnswer = [...sent.parts].some(
-    ([key, part]) => answerIn(part, own) !== answerIn(next.at(key), own) && answerIn(next.at(key), own) !== unanswered,
+  if (!isDirect || message.method !== 'REQUEST') return { changes };
+
+  // The guest's answers count. The organiser can have lost one in a restore, or get one that this change has outdated on its way.
+  const formerAt = (key: Key): string | undefined =>
+    wasRemoved ? 'DECLINED' : copy?.meeting.at(key) && answerIn(copy.meeting.at(key), own);
+  const believed = sent.map((part, key) => {
+    const former = formerAt(key);
+    const isReset = former !== undefined && former !== answerIn(next.at(key), own);
+    return isReset && next.at(key) ? withAnswer(part, own, former) : part;
+  });
+  const change = { uid, sender: own, before: believed.text, after: next.text, sendsNoMail: true };
+  return { changes, tasks: tasksFor(context, { ...change, role: 'attendee' }) };
+}
+
+/** The organiser's version can be older than the guest's removal of the copy. It stays declined until SEQUENCE rises. */
+function afterRemoval(meeting: Meeting, own: string, removedSequence: number): Meeting {
+  const stands = meeting.sequence <= removedSequence;
+  return meeting.map((part) =>
+    withAnswer(part, own, stands || answerIn(part, own) === 'DECLINED' ? 'DECLINED' : unanswered),
   );
-  if (!isDirect || message.method !== 'REQUEST' || !lacksAnswer) return { changes };
-  return {
-    changes,
-    tasks: tasksFor(context, {
-      uid,
-      role: 'attendee',
-      sender: own,
-      before: sent.text,
-      after: next.text,
-      sendsNoMail: true,
-    }),
-  };
 }
 
 async function forRoom(context: SchedulingContext, room: Room, step: Step): Promise<Write> {
@@ -166,6 +162,11 @@ async function forRoom(context: SchedulingContext, room: Room, step: Step): Prom
   return booked.isEmpty ? { changes: removal, tasks } : { changes: [putOf(copy, booked, false)], tasks, ifState };
 }
 
+const withAttendeeRenamed = (meeting: Meeting, from: string, to: string): Meeting =>
+  meeting.map((part) =>
+    mapPeople(part, 'ATTENDEE', (line, address) => (address === from ? withValue(line, `mailto:${to}`) : line)),
+  );
+
 /** Returns the account's address in the meeting, or null if the message is not for its side. */
 async function ownAddressFor(
   context: SchedulingContext,
@@ -188,24 +189,28 @@ export async function receive(
   delivery: Delivery,
 ): Promise<Received> {
   const { message, isDirect, formerOrganiser } = delivery;
-  const { method, sender } = message;
+  const { method } = message;
   const owner = account.mailboxId;
-  const sent = new Meeting(checkedItem(message.text, 'calendar').component);
+  const given = new Meeting(checkedItem(message.text, 'calendar').component);
   const room = await roomOf(context, account);
   const receipt = digestOf(delivery.id).slice(0, 16);
   const unchanged = { isAuthorised: true, isRoom: room !== null, queues: [] };
-  if (sent.exceptionCount > exceptionsMax) return { ...unchanged, isAuthorised: false };
+  if (given.exceptionCount > exceptionsMax) return { ...unchanged, isAuthorised: false };
 
-  return await untilWritten<Received>(context, room ? owner : `${owner} ${sent.uid}`, async () => {
-    const memo = await historyOf(context, owner, sent.uid, sender);
+  return await untilWritten<Received>(context, room ? owner : `${owner} ${given.uid}`, async () => {
+    const memo = await historyOf(context, owner, given.uid, message.sender);
     if (memo.value.receipts.includes(receipt)) return unchanged;
 
-    const copy = await copyOf(context, owner, sent.uid);
+    const copy = await copyOf(context, owner, given.uid);
     const stored = copy?.meeting ?? Meeting.of(null);
-    const own = await ownAddressFor(context, account, message, stored, sent);
+    const own = await ownAddressFor(context, account, message, stored, given);
     if (own === null) return { ...unchanged, isAuthorised: false };
 
-    const applied = applyMessage(stored, memo.value.versions, {
+    const isReply = method === 'REPLY';
+    const sender = isReply ? await listedAddressOf(context, stored, message.sender) : message.sender;
+    const sent = sender === message.sender ? given : withAttendeeRenamed(given, message.sender, sender);
+    const joined = isReply ? await withUnlistedGuest(context, account, { stored, reply: sent, sender }) : null;
+    const applied = applyMessage(joined ?? stored, memo.value.versions, {
       method,
       sender,
       message: sent,
@@ -213,18 +218,27 @@ export async function receive(
       isDirect,
       formerOrganiser,
     });
+    if (joined !== null && (typeof applied === 'string' || applied.meeting.text === joined.text)) {
+      // The answer is for a former time, so the new guest gets the current invitation.
+      const change = { uid: joined.uid, sender: own, before: stored.text, after: joined.text };
+      const tasks = tasksFor(context, { ...change, role: 'organiser' });
+      await write(context, owner, { changes: [putOf(copy, joined, false)], tasks });
+      return { ...unchanged, queues: tasks.map(({ queue }) => queue) };
+    }
     if (typeof applied === 'string') return { ...unchanged, isAuthorised: applied === 'outdated' };
     if (applied.meeting.exceptionCount > 2 * exceptionsMax) return { ...unchanged, isAuthorised: false };
 
+    const removedSequence = copy === undefined ? memo.value.removedSequence : undefined;
+    const wasRemoved = removedSequence !== undefined && isDirect && method === 'REQUEST' && room === null;
+    const current = wasRemoved ? afterRemoval(applied.meeting, own, removedSequence) : applied.meeting;
     const isFirst = copy === undefined && room === null && method === 'REQUEST';
-    const next = isFirst
-      ? new Meeting(await withDefaultReminders(context, account, applied.meeting.calendar))
-      : applied.meeting;
-    const step = { ...delivery, account, own, copy, sent, next };
+    const next = isFirst ? new Meeting(await withDefaultReminders(context, account, current.calendar)) : current;
+    const step = { ...delivery, account, own, copy, sent, next, wasRemoved };
     const parts = room && method !== 'REPLY' ? await forRoom(context, room, step) : forPerson(context, step);
     const value: History = {
       receipts: [...memo.value.receipts, receipt].slice(-receiptsMax),
       versions: applied.versions,
+      ...(removedSequence !== undefined && { removedSequence }),
     };
     const isNews = !delivery.isQuiet && !delivery.sendsNoMail && (isDirect || Boolean(parts.changes?.length));
     const tasks = [...(parts.tasks ?? []), ...(isNews ? await tasksForAssistants(context, account, step) : [])];

@@ -1,12 +1,15 @@
-/** Turns the version of a meeting that a client sends into the version to store (RFC 6638 §3.2). Nothing here has side effects. */
-import { type Component, parameterOf, propertiesOf } from '../../mail/calendar/content-lines.ts';
+/** Turns the version of a meeting that its organiser's client sends into the version to store (RFC 6638 §3.2). Nothing here has side effects. */
+import { type Component, type Property, parameterOf, propertiesOf } from '../../mail/calendar/content-lines.ts';
+import { newProperty, withAdded } from '../../mail/calendar/edit.ts';
 import {
   addressOf,
   answered,
   answerIn,
   answerOf,
   attendeeOf,
+  comparedDates,
   hasMoved,
+  hasNewDate,
   having,
   isCancelled,
   isRegular,
@@ -14,12 +17,33 @@ import {
   keysOf,
   type Meeting,
   mapPeople,
+  recordPrefix,
   sequenceOf,
   unanswered,
   withAnswer,
+  withoutRecords,
   withPersonal,
   withSequence,
 } from './meeting.ts';
+
+const uninvitedName = `${recordPrefix}UNINVITED`;
+const uninvitedMax = 500;
+/** The overrides that one change may add to keep the answers for the dates that stay. */
+const separatedMax = 30;
+
+/** Returns the addresses that the organiser has removed. Neither a group's mail nor an answer of theirs brings them back. */
+export const uninvitedOf = ({ parts }: Meeting): Set<string> =>
+  new Set([...parts.values()].flatMap((part) => propertiesOf(part, uninvitedName).map(({ value }) => value)));
+
+function withUninvited(stored: Meeting, meeting: Meeting): Meeting {
+  const { attendees, parts } = meeting;
+  const former = new Set([...uninvitedOf(stored.isEmpty ? meeting : stored), ...stored.attendees.keys()]);
+  const lines = [...former].filter((each) => !attendees.has(each)).map((each) => newProperty(uninvitedName, each));
+  const [first] = parts.keys();
+  return meeting.map((part, key) =>
+    withAdded(withoutRecords(part), ...(key === first ? lines.slice(-uninvitedMax) : [])),
+  );
+}
 
 /** Copies the answers of all attendees but `own` from another version. */
 export function withAnswersOf(source: Meeting, meeting: Meeting, own: string): Meeting {
@@ -44,6 +68,8 @@ function withAnsweredOccurrences(stored: Meeting, sent: Meeting): Meeting {
 
 /** True if a change takes back what attendees have been sent. All later messages must outrank that, whichever part they are for. */
 function withdraws(stored: Meeting, next: Meeting): boolean {
+  if (hasNewDate(next, stored) && !hasMoved(stored, next, null)) return true;
+
   return keysOf(stored, next).some((key) => {
     const old = stored.at(key);
     const part = next.at(key);
@@ -53,6 +79,38 @@ function withdraws(stored: Meeting, next: Meeting): boolean {
     return propertiesOf(old, 'ATTENDEE').some((each) => !attendeeOf(part, addressOf(each)));
   });
 }
+
+/**
+ * A series has one answer for all its regular occurrences. If it gains some, overrides separate them from those that stay: for the new
+ * ones, or else for the old ones. With too many of both, the guests answer the entire series again.
+ */
+function withSeparatedDates(stored: Meeting, sent: Meeting, organiser: string): Meeting {
+  const master = stored.at(null);
+  // A room answers again by itself.
+  const isAnswered = (line: Property): boolean =>
+    addressOf(line) !== organiser && answerOf(line) !== unanswered && !/^ROOM$/i.test(parameterOf(line, 'CUTYPE'));
+  if (!master || isCancelled(master) || !propertiesOf(master, 'ATTENDEE').some(isAnswered)) return sent;
+  if (!hasNewDate(stored, sent) && reinstatedKeys(stored, sent).length === 0) return sent;
+
+  const added = new Set(reinstatedKeys(stored, sent));
+  const staying: number[] = [];
+  for (const { key, isNew } of comparedDates(stored, sent)) {
+    if (sent.parts.has(key) || added.has(key)) continue;
+
+    if (isNew) added.add(key);
+    else staying.push(key);
+    if (Math.min(added.size, staying.length) > separatedMax) return sent;
+  }
+
+  const hasSameStart = stored.timeOf(master) === sent.timeOf(sent.at(null)!);
+  const keys = hasSameStart && staying.length > 0 && added.size <= separatedMax ? [...added] : staying;
+  return keys.length > separatedMax
+    ? sent
+    : sent.withParts([...sent.parts.values(), ...keys.flatMap((key) => sent.at(key) ?? [])]);
+}
+
+const reinstatedKeys = (stored: Meeting, sent: Meeting): number[] =>
+  [...stored.excluded].filter((key) => !sent.parts.has(key) && sent.at(key) !== undefined);
 
 /**
  * Resets the answers for each part that has moved, and raises its SEQUENCE if the client has not.
@@ -65,19 +123,24 @@ export function reviseAsOrganiser(
   keepsAnswers: boolean,
   organiser: string = sent.organiser,
 ): Meeting {
-  const merged = keepsAnswers ? withAnswersOf(stored, withAnsweredOccurrences(stored, sent), organiser) : sent;
-  const isReinstated = [...stored.excluded].some((key) => !sent.parts.has(key) && sent.at(key) !== undefined);
-  const sequenceMin = withdraws(stored, merged) ? Math.max(...[...stored.parts.values()].map(sequenceOf)) + 1 : 0;
+  const known = keepsAnswers ? withAnswersOf(stored, withAnsweredOccurrences(stored, sent), organiser) : sent;
+  const merged = withSeparatedDates(stored, known, organiser);
+  const isReinstated = reinstatedKeys(stored, merged).length > 0;
+  const sequenceMin = merged !== known || withdraws(stored, merged) ? stored.sequence + 1 : 0;
 
-  return merged.map((part, key) => {
+  return withUninvited(stored, merged).map((part, key) => {
     const old = stored.at(key);
     const isMoved = hasMoved(stored, merged, key) || (key === null && isReinstated);
     const revised = mapPeople(part, 'ATTENDEE', (attendee, address) => {
       if (address === organiser || address === '' || !isServerScheduled(attendee)) return attendee;
 
-      const known = attendeeOf(old, address);
-      const marked = having(attendee, 'SCHEDULE-STATUS', parameterOf(known, 'SCHEDULE-STATUS'));
-      return isMoved || known === undefined ? answered(marked, unanswered) : marked;
+      const former = attendeeOf(old, address);
+      const marked = having(attendee, 'SCHEDULE-STATUS', parameterOf(former, 'SCHEDULE-STATUS'));
+      if (!isMoved && former !== undefined) return marked;
+
+      // An answer has removed RSVP, and Outlook sends none without it (MS-OXCICAL §2.1.3.1.1.20.2.5).
+      const hasAnswered = answerOf(former ?? attendeeOf(stored.at(null), address)) !== unanswered;
+      return answered(hasAnswered ? having(marked, 'RSVP', 'TRUE') : marked, unanswered);
     });
 
     const base = old ?? stored.at(null);
@@ -97,17 +160,6 @@ export function withOwnAnswers(stored: Meeting, sent: Meeting, own: string): Mee
     parts.set(key, withAnswer(part.components.length > 0 ? withPersonal(old, part) : old, own, answerIn(part, own)));
   }
   return stored.withParts(parts.values());
-}
-
-/** Restores the moved occurrences that an attendee's client has left out. A later version of the organiser may drop them. */
-export function withMovedOccurrences(stored: Meeting, sent: Meeting): Meeting {
-  const old = stored.at(null);
-  const master = sent.at(null);
-  if (!old || !master || sequenceOf(master) > sequenceOf(old) || hasMoved(stored, sent, null)) return sent;
-
-  const dropped = [...stored.parts].filter(([key]) => !sent.parts.has(key) && hasMoved(stored, sent, key));
-  if (dropped.length === 0) return sent;
-  return sent.withParts(new Map([...sent.parts, ...dropped]).values(), stored);
 }
 
 /** True if a version differs from the stored one in its times, and is not a later one of the organiser. */

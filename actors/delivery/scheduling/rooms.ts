@@ -250,7 +250,9 @@ function verdictsOf(
   const hasAgreed = takesFreeDates(master, own);
   const regular = (times ?? []).filter(({ component }) => component === master);
   const hasFreeDate = regular.some((each) => isOpen(keyOfOccurrence(each)));
-  const allowsGaps = (hasAgreed || regular.some((each) => held.has(each))) && hasFreeDate;
+  const allowsGaps =
+    (hasAgreed || [...held].some((each) => each.recurrenceId && keyOf(each.recurrenceId) === keyOf(each.start))) &&
+    hasFreeDate;
   const fits = gaps.length === 0 || (allowsGaps && gaps.length <= countMax && gaps.every((key) => wanted.at(key)));
   if (isOpen(null) && fits) return new Map([...wanted.parts.keys(), ...gaps].map((key) => [key, isOpen(key)]));
 

@@ -26,13 +26,14 @@ import { formerOwnerAt, recordsOf } from '../routing/address-history.ts';
 import { type NoticeText, storeInInbox } from '../routing/server-notice.ts';
 import { tellAssistants } from './assistants.ts';
 import { groupOf } from './groups.ts';
+import { MailChecks } from './mail-checks.ts';
 import { having, isServerScheduled, Meeting, mapPeople } from './meeting.ts';
 import { digestOf, type MeetingChange, type SchedulingContext, type TaskPayload, taskOf } from './message.ts';
 import { type Dispatch, dispatchesOf } from './plan.ts';
 import { receive } from './receive.ts';
-import { withAnswersOf } from './revise.ts';
+import { uninvitedOf, withAnswersOf } from './revise.ts';
 import { askRoomAgain } from './room-requests.ts';
-import { attendingAddress, copyOf, isOwnAddress, putOf, untilWritten, write } from './stored.ts';
+import { attendingAddress, copyOf, historyOf, isOwnAddress, putOf, untilWritten, write } from './stored.ts';
 import { textOf } from '../../mail/calendar/content-lines.ts';
 import type { Phrases } from '../../base/notice-language.ts';
 
@@ -45,12 +46,20 @@ interface Run {
 }
 
 /** RFC 6638 §3.2.9 */
-const statuses = { mailed: '1.1', delivered: '1.2', notAuthorised: '3.8', failed: '5.1' } as const;
+const statuses = {
+  held: '1.0',
+  mailed: '1.1',
+  delivered: '1.2',
+  notAuthorised: '3.8',
+  failed: '5.1',
+  rejected: '5.3',
+} as const;
 
 interface Outcome {
   readonly address: string;
   readonly status: keyof typeof statuses;
-  readonly needsMail: boolean;
+  /** A `message` can change the calendar of its recipient, and a `notification` only reports the change. */
+  readonly mail: 'none' | 'notification' | 'message';
 }
 
 /** With the actor's back-off, this is about five days, as for mail. */
@@ -106,22 +115,30 @@ async function hasNewOwner({ context }: Run, { stampMs }: MeetingChange, text: s
 async function deliverTo(
   run: Run,
   change: MeetingChange,
-  { direct, notices }: Dispatch,
+  { direct, notices, isForward }: Dispatch,
+  checks: MailChecks,
   address: string,
 ): Promise<Outcome> {
   const { context, account, id, caused } = run;
-  if (await hasNewOwner(run, change, address)) return { address, status: 'failed', needsMail: false };
+  if (await hasNewOwner(run, change, address)) return { address, status: 'failed', mail: 'none' };
 
   const { formerOwner } = change;
   const colleague =
     (formerOwner && (await colleagueAt(run, address, formerOwner))) ?? (await colleagueAt(run, address));
-  if (colleague === null) return { address, status: 'mailed', needsMail: true };
-  if (colleague.accountId === account.accountId) return { address, status: 'delivered', needsMail: false };
+  if (colleague === null || isForward) return { address, status: 'mailed', mail: 'message' };
+  if (colleague.accountId === account.accountId) return { address, status: 'delivered', mail: 'none' };
 
   // A person who stays under another of their addresses is not uninvited.
-  const staysAs =
-    direct.method === 'CANCEL' ? await attendingAddress(context, colleague, Meeting.of(change.after)) : undefined;
-  if (staysAs !== undefined && staysAs !== address) return { address, status: 'delivered', needsMail: false };
+  const isCancel = direct.method === 'CANCEL';
+  const staysAs = isCancel ? await attendingAddress(context, colleague, Meeting.of(change.after)) : undefined;
+  if (staysAs !== undefined && staysAs !== address) return { address, status: 'delivered', mail: 'none' };
+
+  // A cancellation brings no text into a calendar, so it applies even if its message is stopped.
+  const stop = await checks.stopFor(address, colleague);
+  if (stop !== null && !isCancel) {
+    const status = stop === 'junk' ? 'delivered' : change.sendsNoMail ? 'rejected' : stop;
+    return { address, status, mail: 'message' };
+  }
 
   const received = await receive(context, colleague, {
     id,
@@ -129,16 +146,18 @@ async function deliverTo(
     isDirect: true,
     formerOrganiser: change.formerOrganiser,
     sentBy: change.sentBy,
-    mayCreate: notices.some(({ method }) => method === 'REQUEST'),
-    isQuiet: notices.length === 0,
     sendsNoMail: change.sendsNoMail,
+    mayCreate: notices.some(({ method }) => method === 'REQUEST'),
+    isQuiet: notices.length === 0 || stop !== null,
   }).catch(refusalIn(run));
-  if (received === null) return { address, status: 'failed', needsMail: true };
+  if (received === null) return { address, status: 'failed', mail: 'notification' };
 
+  caused.push(...received.queues.map((queue) => ({ owner: colleague.mailboxId, queue })));
   const requests = received.isRoom ? await askRoomAgain(context, account, change, address).catch(refusalIn(run)) : null;
   caused.push(...(requests ?? []).map(({ queue }) => ({ owner: account.mailboxId, queue })));
-  caused.push(...received.queues.map((queue) => ({ owner: colleague.mailboxId, queue })));
-  return { address, status: received.isAuthorised ? 'delivered' : 'notAuthorised', needsMail: !received.isRoom };
+
+  const status = received.isAuthorised ? 'delivered' : 'notAuthorised';
+  return { address, status, mail: received.isRoom ? 'none' : 'notification' };
 }
 
 function withStatuses(meeting: Meeting, { role, sendsNoMail }: MeetingChange, outcomes: readonly Outcome[]): Meeting {
@@ -152,36 +171,46 @@ function withStatuses(meeting: Meeting, { role, sendsNoMail }: MeetingChange, ou
 }
 
 /** Finishes its task itself. */
-async function deliver(run: Run, change: MeetingChange): Promise<void> {
-  const { context, id, caused } = run;
-  const owner = run.account.mailboxId;
+async function deliver(run: Run, stored: MeetingChange): Promise<void> {
+  const { context, account, id, caused } = run;
+  const owner = account.mailboxId;
+  const readHistory = () => historyOf(context, owner, stored.uid, stored.sender);
+  // Mail is ordered by DTSTAMP, which counts seconds, and the clocks of nodes can differ.
+  const sentMs = Math.max(stored.stampMs, ((await readHistory()).value.sentMs ?? 0) + 1_000);
+  const change = { ...stored, messageStampMs: sentMs };
   const invited = new Map([...Meeting.of(change.before).attendees, ...Meeting.of(change.after).attendees]);
   const outcomes: Outcome[] = [];
   const failures: unknown[] = [];
   for (const dispatch of dispatchesOf(change)) {
+    const checks = new MailChecks(context, { id, account, change, dispatch });
     // One calendar that cannot be reached must not delay the others.
     const attempt = (address: string) =>
-      deliverTo(run, change, dispatch, address).catch((error: unknown) => void failures.push(error));
+      deliverTo(run, change, dispatch, checks, address).catch((error: unknown) => void failures.push(error));
     for (const outcome of await mapBounded(dispatch.recipients, queriesAtOnceMax, attempt)) {
       if (outcome === undefined || dispatch.notices.length === 0) continue;
 
       const isMailedByGroup = dispatch.recipients.includes(groupOf(invited.get(outcome.address)));
-      outcomes.push(isMailedByGroup && outcome.status === 'delivered' ? { ...outcome, needsMail: false } : outcome);
+      outcomes.push(isMailedByGroup && outcome.status === 'delivered' ? { ...outcome, mail: 'none' } : outcome);
     }
   }
   if (failures.length > 0) throw failures[0];
 
-  const groups = new Set([...invited.values()].map(groupOf));
   const recipients = outcomes
-    .filter(({ needsMail }) => needsMail && !change.sendsNoMail)
-    .map(({ address, status }) => ({ address, isColleague: status !== 'mailed' || groups.has(address) }));
+    .filter(({ mail }) => mail !== 'none' && !change.sendsNoMail)
+    .map(({ address, mail }) => ({ address, isColleague: mail === 'notification' }));
   const tasks = recipients.length === 0 ? [] : [taskOf(`${id}.mail`, change.uid, { kind: 'mail', change, recipients })];
 
   const finish = async (): Promise<void> => {
     const copy = await copyOf(context, owner, change.uid);
     const marked = copy && withStatuses(copy.meeting, change, outcomes);
     const changes = marked && marked.text !== copy.meeting.text ? [putOf(copy, marked, true)] : [];
-    await write(context, owner, { changes, tasks, finishes: id });
+    const history = await readHistory();
+    await write(context, owner, {
+      changes,
+      tasks,
+      memo: { ...history, value: { ...history.value, sentMs } },
+      finishes: id,
+    });
   };
   // The statuses can make the copy too large for its limit or the quota.
   if ((await untilWritten(context, `${owner} ${change.uid}`, finish).catch(refusalIn(run))) === null)
@@ -200,9 +229,16 @@ async function mail(run: Run, { change, recipients: named }: TaskPayload & { kin
   const isReassigned = await mapBounded(named, queriesAtOnceMax, ({ address }) => hasNewOwner(run, change, address));
   const kept = named.filter((_, at) => !isReassigned[at]);
 
+  const after = Meeting.of(change.after);
+  const last = after.isEmpty ? Meeting.of(change.before) : after;
+  const people = change.role === 'organiser' ? [...last.attendees.keys(), ...uninvitedOf(last)] : [];
+
   let count = 0;
   for (const { recipients: addressed, notices, isUpdate } of dispatchesOf(change)) {
     const recipients = kept.filter(({ address }) => addressed.includes(address));
+    // The mail to a group is for the members who get neither another version nor a message of their own.
+    const ownMail = new Set(named.map(({ address }) => address));
+    const leftOut = people.filter((address) => !addressed.includes(address) || ownMail.has(address));
     // The count must mean the same in each attempt.
     for (const message of named.some(({ address }) => addressed.includes(address)) ? notices : []) {
       if (count > sentCount)
@@ -214,6 +250,7 @@ async function mail(run: Run, { change, recipients: named }: TaskPayload & { kin
           message,
           isUpdate,
           recipients,
+          leftOut,
           isByOperator: change.isByOperator,
           ...tlsRequestOf(change),
         });

@@ -11,16 +11,51 @@ import {
   type CollectionsCommand,
   type CollectionType,
   collectionsOf,
+  type Memo,
   type Task,
+  type Viewer,
 } from '../../user-data/collections/protocol.ts';
+import type { Version } from './apply.ts';
 import { Meeting } from './meeting.ts';
 import { attendeesMax, digestOf, type MeetingChange, type SchedulingContext, taskOf } from './message.ts';
 import { dispatchesOf } from './plan.ts';
 import { maskAt } from '../routing/lookup.ts';
 
+export interface Place {
+  /** The id of the mailbox that owns the collection. */
+  readonly owner: string;
+  readonly viewer: Viewer;
+  readonly collection: CollectionName;
+  readonly name: string;
+}
+
+export interface Target extends Place {
+  /** Null requires that the item does not exist, and `*` that it does. */
+  readonly ifEtag?: string | null | undefined;
+  readonly ifScheduleTag?: string | undefined;
+  /** The address of the signed-in user. */
+  readonly userAddress?: string | undefined;
+  /** Set if no calendar client makes the change, so that SCHEDULE-AGENT does not count. */
+  readonly isByServer?: true;
+  /** The calendars of colleagues and rooms still follow. */
+  readonly sendsNoMail?: boolean;
+}
+
+/** What an account remembers about the messages of one sender for one meeting. It outlasts the copy. */
+export interface History {
+  readonly receipts: readonly string[];
+  readonly versions: readonly Version[];
+  /** The SEQUENCE at which the owner has cancelled or declined the meeting by removing it. The sender is the organiser. */
+  readonly removedSequence?: number | undefined;
+  /** The DTSTAMP of the last message, if the sender is the owner. */
+  readonly sentMs?: number;
+}
+
 export type Copy = CollectionsAnswers['byUid'][number] & { readonly meeting: Meeting };
 export type Put = Extract<Change, { kind: 'put' }>;
-export type Write = Partial<Omit<Extract<CollectionsCommand, { kind: 'write' }>, 'kind'>>;
+export type Write = Partial<Omit<Extract<CollectionsCommand, { kind: 'write' }>, 'kind' | 'memo'>> & {
+  readonly memo?: Memo | undefined;
+};
 
 const defaultCalendar: CollectionName = { type: 'calendar', name: 'default' };
 const attemptsMax = 12;
@@ -36,8 +71,16 @@ export function checkedItem(text: string, type: CollectionType): ReadItem {
   return read;
 }
 
-export async function write({ core, options }: SchedulingContext, owner: string, parts: Write): Promise<void> {
-  await core.ask(collectionsOf(owner), { kind: 'write', viewer: 'owner', changes: [], ...parts }, options);
+export async function write(
+  { core, options }: SchedulingContext,
+  owner: string,
+  { memo, ...parts }: Write,
+): Promise<void> {
+  await core.ask(
+    collectionsOf(owner),
+    { kind: 'write', viewer: 'owner', changes: [], ...parts, ...(memo && { memo }) },
+    options,
+  );
 }
 
 export async function copiesOf({ core, options }: SchedulingContext, owner: string, uid: string): Promise<Copy[]> {
@@ -47,6 +90,16 @@ export async function copiesOf({ core, options }: SchedulingContext, owner: stri
     options,
   );
   return found.map((each) => ({ ...each, meeting: Meeting.of(each.item.text) }));
+}
+
+export async function historyOf(
+  { core, options }: SchedulingContext,
+  owner: string,
+  uid: string,
+  sender: string,
+): Promise<Memo & { readonly value: History }> {
+  const memo = await core.query(collectionsOf(owner), { kind: 'memo', key: digestOf(uid, sender) }, options);
+  return { ...memo, value: (memo.value as History | null) ?? { receipts: [], versions: [] } };
 }
 
 /** Prefers a meeting to a plain item with the same UID. */

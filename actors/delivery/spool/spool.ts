@@ -188,8 +188,11 @@ function postsOf({ message, post }: Branch, branches: readonly Branch[]): Post[]
       remote.flatMap((share) => share.recipients.map(({ address }) => address)),
     ),
   };
+  const { leftOutMembers, ...planned } = post;
+  reached.mailboxIds.push(...(leftOutMembers?.mailboxIds ?? []));
+  reached.remote.push(...(leftOutMembers?.remote ?? []));
   return [...Map.groupBy(post.targets, ({ isForwarded }) => isForwarded)].map(([isForwarded, targets]) => ({
-    ...post,
+    ...planned,
     message,
     targets,
     reached,

@@ -23,7 +23,10 @@ import { wordsOf } from './wording.ts';
 import { type Phrases, phrasesFor } from '../../../base/notice-language.ts';
 import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { maskAt } from '../../routing/lookup.ts';
-import { parseCalendar } from '../../../mail/calendar/content-lines.ts';
+import { accountAt } from '../../../user-data/collection-access/people.ts';
+import { hasGroups } from '../../routing/posting.ts';
+import { withZonesDefined } from '../../../mail/calendar/zone-definitions.ts';
+import { type Property, parseCalendar } from '../../../mail/calendar/content-lines.ts';
 import { serialise } from '../../../mail/calendar/edit.ts';
 
 const queriesAtOnceMax = 16;
@@ -37,25 +40,16 @@ interface Mailing extends OutgoingMail {
 
 /** @throws {OperationError} transient, such as `sendLimitReached` */
 export async function sendByMail(context: SchedulingContext, given: OutgoingMail): Promise<void> {
-  const isMasked = (await maskAt(context, given.account.mailboxId, given.message.sender)) !== null;
-  const mail = isMasked ? withoutName(given) : given;
-  const { account, message } = mail;
-  if (!account.enabled && !mail.isByOperator) return;
+  if (!given.account.enabled && !given.isByOperator) return;
 
   const router = new RecipientRouter(context.core, routeLimits, context.options, null);
-  // The account can have lost the address since the task was stored.
-  const isOwn = (await foreignAddress(router, account.mailboxId, [message.sender], account.sendAs)) === null;
-  const meeting = Meeting.of(message.text);
-  const people = new Map([...meeting.attendees, [meeting.organiser, meeting.organiserLine]]);
-  // The organiser's program may compare From with the guest's address as it has spelled it.
-  const guest = message.method === 'REPLY' ? people.get(message.sender) : undefined;
-  const from = isOwn ? (guest && personOf(guest)[0]?.email) || message.sender : account.address;
-  const wordsIn: Mailing['wordsIn'] = (phrases) => wordsOf(mail, account.displayName || from, phrases);
+  const { people, ...mail } = await authored(context, router, given);
+  const { account } = mail;
 
   // A sending limit can defer the outside message for longer than a repetition is recognised, so that one goes first.
   for (const isNotification of [false, true]) {
     const id = digestOf(account.mailboxId, mail.id, String(isNotification));
-    const mailing = { ...mail, id, from, wordsIn, isNotification };
+    const mailing = { ...mail, id, isNotification };
     const problems: string[] = [];
     const note = (error: unknown): void => {
       // One full mailbox must not delay the other recipients.
@@ -77,6 +71,43 @@ export async function sendByMail(context: SchedulingContext, given: OutgoingMail
     }
     if (problems.length > 0) await reportProblems(context, mailing, problems);
   }
+}
+
+async function authored(
+  context: SchedulingContext,
+  router: RecipientRouter,
+  given: OutgoingMail,
+): Promise<Omit<Mailing, 'isNotification'> & { readonly people: ReadonlyMap<string, Property | undefined> }> {
+  const isMasked = (await maskAt(context, given.account.mailboxId, given.message.sender)) !== null;
+  const mail = withZones(isMasked ? withoutName(given) : given);
+  const { account, message } = mail;
+  // The account can have lost the address since the task was stored.
+  const isOwn = (await foreignAddress(router, account.mailboxId, [message.sender], account.sendAs)) === null;
+  const meeting = Meeting.of(message.text);
+  const people = new Map([...meeting.attendees, [meeting.organiser, meeting.organiserLine]]);
+  // The organiser's program may compare From with the guest's address as it has spelled it.
+  const guest = message.method === 'REPLY' ? people.get(message.sender) : undefined;
+  const from = isOwn ? (guest && personOf(guest)[0]?.email) || message.sender : account.address;
+  return { ...mail, people, from, wordsIn: (phrases) => wordsOf(mail, account.displayName || from, phrases) };
+}
+
+/** Returns a message as it would be submitted, in the sender's language. */
+export async function trialSubmission(
+  context: SchedulingContext,
+  given: OutgoingMail,
+  routed: readonly RoutedRecipient[],
+  atMs: number,
+): Promise<Submission> {
+  const mail = await authored(context, new RecipientRouter(context.core, routeLimits, context.options, null), given);
+  const mailing = { ...mail, id: digestOf(mail.account.mailboxId, mail.id), isNotification: true };
+  return await submissionOf(context, mailing, routed, await phrasesFor(context.core, mail.account), atMs);
+}
+
+/** Outlook takes a time in a zone without a definition for UTC, and some clients leave the definition out. */
+function withZones(mail: OutgoingMail): OutgoingMail {
+  const calendar = parseCalendar(mail.message.text)!;
+  const defined = withZonesDefined(calendar);
+  return defined === calendar ? mail : { ...mail, message: { ...mail.message, text: serialise(defined) } };
 }
 
 /** A colleague gets their own language, and all others that of the sender. */
@@ -102,15 +133,14 @@ function withoutName(mail: OutgoingMail): OutgoingMail {
   return { ...mail, account: { ...account, displayName: '' }, message: { ...message, text } };
 }
 
-async function submitMailing(
-  context: SchedulingContext,
+async function submissionOf(
+  { hostname }: SchedulingContext,
   mailing: Mailing,
   routed: readonly RoutedRecipient[],
   phrases: Phrases,
-): Promise<void> {
+  atMs: number,
+): Promise<Submission> {
   const { id, account, message, from, wordsIn, isNotification } = mailing;
-  const { core, clock, hostname, log } = context;
-  const atMs = clock.nowMs();
   const addresses = routed.map(({ given }) => given);
   const parts = {
     ...wordsIn(phrases),
@@ -126,7 +156,7 @@ async function submitMailing(
     },
     attachments: [],
   };
-  const submission: Submission = {
+  return {
     reversePath: from,
     submitter: account.accountId,
     account,
@@ -141,6 +171,22 @@ async function submitMailing(
     isCalendarNotification: isNotification,
     ...tlsRequestOf(mailing),
     principal: { kind: 'account', id: account.accountId },
+  };
+}
+
+async function submitMailing(
+  context: SchedulingContext,
+  mailing: Mailing,
+  routed: readonly RoutedRecipient[],
+  phrases: Phrases,
+): Promise<void> {
+  const { core, clock, log } = context;
+  const leftOut = hasGroups(routed) ? (mailing.leftOut ?? []) : [];
+  const accounts = await mapBounded(leftOut, queriesAtOnceMax, (address) => accountAt(context, address));
+  const mailboxIds = accounts.flatMap((each) => each?.mailboxId ?? []);
+  const submission = {
+    ...(await submissionOf(context, mailing, routed, phrases, clock.nowMs())),
+    ...(leftOut.length > 0 && { leftOutMembers: { mailboxIds, remote: leftOut } }),
   };
 
   const sendLimiter =

@@ -3,7 +3,6 @@
  * not concern stay as they are. Nothing here has side effects.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { tzlib_get_ical_block, tzlib_get_timezones } from 'timezones-ical-library';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { type OperationError, refused } from '../../../../runtime/base/errors.ts';
 import {
@@ -18,25 +17,19 @@ import {
   withLine,
 } from '../../../delivery/scheduling/meeting.ts';
 import type { MeetingChange } from '../../../delivery/scheduling/message.ts';
-import {
-  type Component,
-  firstOf,
-  linesOf,
-  parameterOf,
-  parseComponents,
-} from '../../../mail/calendar/content-lines.ts';
+import { type Component, linesOf } from '../../../mail/calendar/content-lines.ts';
 import {
   escaped,
   newProperty,
   overrideOf,
   withAdded,
   withoutOccurrence,
-  withoutProperties,
   withProperty,
 } from '../../../mail/calendar/edit.ts';
 import { allTime, eachOccurrence, type Occurrence, occurrencesOf } from '../../../mail/calendar/occurrences.ts';
 import { membersOf, Series } from '../../../mail/calendar/series.ts';
 import { utcText } from '../../../mail/calendar/values.ts';
+import { withZonesDefined } from '../../../mail/calendar/zone-definitions.ts';
 import type { User } from '../../../user-data/collection-access/people.ts';
 import { fieldsOf, type SimpleField, simpleFields, withGuests, withReminders } from './event-fields.ts';
 import { emptyCalendar, momentAt, spanOf, withSpan } from './event-times.ts';
@@ -118,18 +111,8 @@ export function stamped(before: Meeting, after: Meeting, { role, nowMs }: Editor
   );
 }
 
-/** RFC 5545 §3.6.5: each TZID needs a definition. */
-function withZoneDefined(meeting: Meeting, name: string | null | undefined): Meeting {
-  const { calendar, series, parts } = meeting;
-  const isUsed = [...parts.values()].some((part) => parameterOf(firstOf(part, 'DTSTART'), 'TZID') === name);
-  if (!name || !isUsed || series.zones.definitionOf(name) || !tzlib_get_timezones().includes(name)) return meeting;
-
-  // For a zone that shares its rules with another, the library writes the name of the other.
-  const definitions = parseComponents(tzlib_get_ical_block(name)[0] ?? '').map((zone) =>
-    withLine(withoutProperties(zone, 'X-LIC-LOCATION'), 'TZID', name),
-  );
-  return new Meeting({ ...calendar, components: [...definitions, ...calendar.components] });
-}
+const withZoneDefined = (meeting: Meeting, name: string | null | undefined): Meeting =>
+  name ? new Meeting(withZonesDefined(meeting.calendar)) : meeting;
 
 function withOrganiser(meeting: Meeting, { owner }: Editor): Meeting {
   const lineOf = (name: string, parameters = {}) =>

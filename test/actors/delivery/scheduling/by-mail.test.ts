@@ -140,7 +140,8 @@ void test('an invitation is signed, readable, an alternative with its method, an
     text,
     /When: Wed, 6 May 2099 10:00 to 11:00 \(Europe\/Berlin\)\r\nRepeats: every week on Wednesday, 3 times/,
   );
-  assert.equal(calendarIn(text), mail.message.text);
+  const [zone] = /BEGIN:VTIMEZONE\r\nTZID:Europe\/Berlin.*END:VTIMEZONE\r\n/s.exec(calendarIn(text))!;
+  assert.equal(calendarIn(text).replace(zone, ''), mail.message.text);
 });
 
 void test('each colleague is invited in their own language, and an outside guest in that of the organiser', async () => {
