@@ -17,7 +17,6 @@ import {
   type Account,
   agenda,
   append,
-  collection,
   context,
   core,
   homeOf,
