@@ -411,6 +411,12 @@ export const calendar: Pages = {
       firstRemarks: (shown) => `لا يُعرض إلا أول ${number(shown)} من التفاصيل.`,
       place: (file, line) => (line === null ? file : `${file}، السطر ${number(line)}`),
       chooseDateOrder: 'استورده مجددًا واختر ترتيب التاريخ.',
+      adopted: 'اجتماعات أصبحت منظّمها',
+      roomsBooked: 'القاعات المحجوزة',
+      undecided: 'هل نظّمت هذه الاجتماعات بعنوان سابق؟ إن كان كذلك، فتولَّ تنظيمها لتصل تغييراتك إلى الضيوف.',
+      meetingsOf: (count, title) => `الاجتماعات: ${number(count)}، مثل «${title}»`,
+      takeOver: 'تولّي التنظيم',
+      takeOverFrom: (organiser) => `تولّي تنظيم اجتماعات ${organiser}`,
     },
     recover: {
       notKept: 'لا يحتفظ هذا الخادم بما تحذفه.',

@@ -179,6 +179,13 @@ export const contacts: Pages = {
       firstRemarks: (shown) => `Nur die ersten ${number(shown)} Details sind aufgeführt.`,
       place: (file, line) => (line === null ? file : `${file}, Zeile ${line}`),
       chooseDateOrder: 'Importieren Sie die Datei erneut und wählen Sie das Datumsformat.',
+      adopted: 'Besprechungen, die Sie jetzt organisieren',
+      roomsBooked: 'Gebuchte Räume',
+      undecided:
+        'Haben Sie diese Besprechungen unter einer früheren Adresse organisiert? Dann übernehmen Sie sie, damit Ihre Änderungen die Gäste erreichen.',
+      meetingsOf: (count, title) => `Besprechungen: ${number(count)}, etwa „${title}“`,
+      takeOver: 'Übernehmen',
+      takeOverFrom: (organiser) => `Besprechungen von ${organiser} übernehmen`,
     },
     recover: {
       notKept: 'Dieser Server bewahrt Gelöschtes nicht auf.',

@@ -171,6 +171,13 @@ export const contacts: Pages = {
       firstRemarks: (shown) => `Solo se muestran los primeros ${number(shown)} detalles.`,
       place: (file, line) => (line === null ? file : `${file}, línea ${line}`),
       chooseDateOrder: 'Vuelve a importarlo y elige el orden de las fechas.',
+      adopted: 'Reuniones que ahora organizas',
+      roomsBooked: 'Salas reservadas',
+      undecided:
+        '¿Organizaste estas reuniones con una dirección anterior? Si es así, asúmelas para que tus cambios lleguen a los invitados.',
+      meetingsOf: (count, title) => `Reuniones: ${number(count)}, como «${title}»`,
+      takeOver: 'Asumir',
+      takeOverFrom: (organiser) => `Asumir las reuniones de ${organiser}`,
     },
     recover: {
       notKept: 'Este servidor no conserva lo que eliminas.',

@@ -175,6 +175,13 @@ export const contacts: Pages = {
       firstRemarks: (shown) => `Seuls les ${number(shown)} premiers détails sont affichés.`,
       place: (file, line) => (line === null ? file : `${file}, ligne ${line}`),
       chooseDateOrder: 'Réimportez le fichier en choisissant le format des dates.',
+      adopted: 'Réunions que vous organisez désormais',
+      roomsBooked: 'Salles réservées',
+      undecided:
+        'Avez-vous organisé ces réunions sous une ancienne adresse ? Si oui, reprenez-les pour que vos modifications parviennent aux invités.',
+      meetingsOf: (count, title) => `Réunions : ${number(count)}, dont « ${title} »`,
+      takeOver: 'Reprendre',
+      takeOverFrom: (organiser) => `Reprendre les réunions de ${organiser}`,
     },
     recover: {
       notKept: 'Ce serveur ne conserve pas ce que vous supprimez.',

@@ -394,6 +394,12 @@ export const calendar: Pages = {
       firstRemarks: (shown) => `詳細は最初の${items(shown)}のみ表示しています。`,
       place: (file, line) => (line === null ? file : `${file}の${number(line)}行目`),
       chooseDateOrder: '日付の順序を選択して、もう一度インポートしてください。',
+      adopted: '主催者を引き継いだ会議',
+      roomsBooked: '予約した会議室',
+      undecided: 'これらは以前のアドレスで主催した会議ですか？その場合は引き継ぐと、変更がゲストに届くようになります。',
+      meetingsOf: (count, title) => `会議 ${number(count)} 件（「${title}」など）`,
+      takeOver: '引き継ぐ',
+      takeOverFrom: (organiser) => `${organiser} の会議を引き継ぐ`,
     },
     recover: {
       notKept: 'このサーバーでは、削除した項目は保管されません。',

@@ -170,6 +170,13 @@ export const contacts: Pages = {
       firstRemarks: (shown) => `Só os primeiros ${number(shown)} detalhes são listados.`,
       place: (file, line) => (line === null ? file : `${file}, linha ${line}`),
       chooseDateOrder: 'Importe de novo e escolha a ordem das datas.',
+      adopted: 'Reuniões que você agora organiza',
+      roomsBooked: 'Salas reservadas',
+      undecided:
+        'Você organizou estas reuniões com um endereço anterior? Se sim, assuma-as para que suas alterações cheguem aos convidados.',
+      meetingsOf: (count, title) => `Reuniões: ${number(count)}, como “${title}”`,
+      takeOver: 'Assumir',
+      takeOverFrom: (organiser) => `Assumir as reuniões de ${organiser}`,
     },
     recover: {
       notKept: 'Este servidor não guarda o que você exclui.',

@@ -11,7 +11,7 @@ import { explain, locale } from '../common/language.ts';
 import { Badge, Facts } from '../common/layout.ts';
 import { ErrorNotice, Notice } from '../common/states.ts';
 import { toast } from '../common/toast.ts';
-import { asError, useLoad } from '../common/use-load.ts';
+import { asError, useAction, useLoad } from '../common/use-load.ts';
 import { account } from '../frame/account.ts';
 import { upload } from '../mail/data/jmap.ts';
 import { titleOf } from './labels.ts';
@@ -36,7 +36,16 @@ function joined(earlier: ImportPart, later: ImportPart): ImportPart {
 
   const remarks = [...earlier.remarks, ...later.remarks];
   remarks.sort((a, b) => Number(b.kind === 'refused') - Number(a.kind === 'refused'));
-  return { ...later, counts, remarks: remarks.slice(0, remarksMax) };
+
+  const byOrganiser = new Map(earlier.meetings.undecided.map((each) => [each.organiser, each]));
+  for (const each of later.meetings.undecided)
+    byOrganiser.set(each.organiser, { ...each, count: each.count + (byOrganiser.get(each.organiser)?.count ?? 0) });
+  const meetings = {
+    adopted: earlier.meetings.adopted + later.meetings.adopted,
+    roomsBooked: earlier.meetings.roomsBooked + later.meetings.roomsBooked,
+    undecided: [...byOrganiser.values()],
+  };
+  return { ...later, counts, meetings, remarks: remarks.slice(0, remarksMax) };
 }
 
 async function importFile(
@@ -71,10 +80,9 @@ export function ImportDialog({ type, collections, onClose }: ListDialogProps): V
   const [replace, setReplace] = useState(false);
   const [bar, setBar] = useState<VNode<any> | null>(null);
   const [report, setReport] = useState<ImportPart | null>(null);
+  const takingOver = useAction();
 
   const title = words[type].import;
-  if (report !== null) return h(Dialog, { title, onClose }, reportView(type, report), doneButton(onClose));
-
   const isArchive = /\.zip$/i.test(file?.name ?? '');
   const isTable = /\.[ct]sv$/i.test(file?.name ?? '');
   const id = into || (isArchive ? '' : 'default');
@@ -83,7 +91,7 @@ export function ImportDialog({ type, collections, onClose }: ListDialogProps): V
     .map((each) => ({ value: each.id, label: titleOf(each) }));
   if (isArchive) targets.unshift({ value: '', label: words[type].asInFile });
 
-  const onSubmit = async (): Promise<void> => {
+  const run = async (more: Partial<ImportOptions>): Promise<ImportPart> => {
     const options = {
       type,
       id: id || null,
@@ -91,11 +99,27 @@ export function ImportDialog({ type, collections, onClose }: ListDialogProps): V
       dateOrder: (dateOrder || null) as ImportOptions['dateOrder'],
       // A time without a zone is meant to float in iCalendar, while CSV cannot name one.
       timeZone: isTable ? new Intl.DateTimeFormat().resolvedOptions().timeZone : null,
+      ...more,
     };
     const result = await importFile(file!, options, setBar, closing).finally(() => setBar(null));
     if (closing.aborted && result.next !== null) toast(text.stopped, { tone: 'bad' });
-    setReport(result);
+    return result;
   };
+  const onSubmit = async (): Promise<void> => setReport(await run({}));
+
+  if (report !== null) {
+    // The second import finds all entries in place, so the counts of the first one stay.
+    const takeOver = async (organiser: string): Promise<void> => {
+      const again = await run({ replace: false, organisers: [organiser] });
+      const meetings = { ...again.meetings, adopted: report.meetings.adopted + again.meetings.adopted };
+      setReport({ ...again, meetings, counts: report.counts });
+    };
+    const questions = [
+      bar ?? questionsView(report, (organiser) => takingOver.run(() => takeOver(organiser))),
+      h(ErrorNotice, { error: takingOver.error }),
+    ];
+    return h(Dialog, { title, onClose }, reportView(type, report, questions), doneButton(onClose));
+  }
 
   const orders = Object.entries(text.dateOrders).map(([value, label]) => ({ value, label }));
   return h(
@@ -116,11 +140,48 @@ export function ImportDialog({ type, collections, onClose }: ListDialogProps): V
 
 const takeFocus = (element: HTMLElement | null): void => element?.focus();
 
-function reportView(type: Type, report: ImportPart): ComponentChildren {
-  const { counts, remarks, stoppedBy } = report;
-  const facts = outcomes
-    .filter((kind) => kind === 'imported' || counts[kind] > 0)
-    .map((kind) => [text.counts[kind], counts[kind].toLocaleString(locale)] as const);
+function questionsView({ meetings }: ImportPart, takeOver: (organiser: string) => unknown): ComponentChildren {
+  const rows = meetings.undecided.map(({ organiser, name, title, count }) =>
+    h(
+      'li',
+      { key: organiser },
+      h(
+        'span',
+        null,
+        h('strong', null, h('bdi', null, name || organiser)),
+        name !== '' && name !== organiser && h('bdi', null, organiser),
+        h('small', { class: 'muted' }, text.meetingsOf(count, title)),
+      ),
+      h(
+        'button',
+        {
+          type: 'button',
+          class: 'button small',
+          'aria-label': text.takeOverFrom(organiser),
+          onClick: () => takeOver(organiser),
+        },
+        text.takeOver,
+      ),
+    ),
+  );
+  return (
+    rows.length > 0 && [
+      h(Notice, { tone: 'warning' }, text.undecided),
+      h('ul', { class: 'collection-rows is-long' }, rows),
+    ]
+  );
+}
+
+function reportView(type: Type, report: ImportPart, questions: ComponentChildren): ComponentChildren {
+  const { counts, meetings, remarks, stoppedBy } = report;
+  const facts = [
+    ...outcomes
+      .filter((kind) => kind === 'imported' || counts[kind] > 0)
+      .map((kind) => [text.counts[kind], counts[kind].toLocaleString(locale)] as const),
+    ...(['adopted', 'roomsBooked'] as const)
+      .filter((kind) => meetings[kind] > 0)
+      .map((kind) => [text[kind], meetings[kind].toLocaleString(locale)] as const),
+  ];
   const rows = remarks.map(({ kind, file, line, title, problem, option }) =>
     h(
       'li',
@@ -146,6 +207,7 @@ function reportView(type: Type, report: ImportPart): ComponentChildren {
     { class: 'stack collection-report', tabIndex: -1, ref: takeFocus },
     stoppedBy !== null && h(Notice, { tone: 'bad' }, h('strong', null, stoppedBy), h('p', null, text.stopped)),
     totalOf(report) === 0 ? h('p', null, words[type].noneInFile) : h(Facts, { facts }),
+    questions,
     rows.length > 0 && h('ul', { class: 'collection-rows is-long', 'aria-label': text.remarks, tabIndex: 0 }, rows),
     rows.length === remarksMax && h('small', { class: 'muted' }, text.firstRemarks(remarksMax)),
   );

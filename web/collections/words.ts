@@ -168,6 +168,13 @@ export const words = translated('collections', {
     firstRemarks: (shown: number) => `Only the first ${number(shown)} details are listed.`,
     place: (file: string, line: number | null) => (line === null ? file : `${file}, line ${line}`),
     chooseDateOrder: 'Import it again, and choose the order of dates.',
+    adopted: 'Meetings you now organise',
+    roomsBooked: 'Rooms booked',
+    undecided:
+      'Did you organise these meetings under an earlier address? If so, take them over, so that your changes reach the guests.',
+    meetingsOf: (count: number, title: string) => `Meetings: ${number(count)}, such as “${title}”`,
+    takeOver: 'Take over',
+    takeOverFrom: (organiser: string) => `Take over the meetings of ${organiser}`,
   },
   recover: {
     notKept: 'This server does not keep what you delete.',

@@ -35,6 +35,11 @@ interface HandOver {
   readonly to: User | null;
 }
 
+/** True unless it is cancelled or has ended. */
+export const isComing = ({ clock }: Pick<SchedulingContext, 'clock'>, { parts, series }: Meeting): boolean =>
+  ![...parts.values()].every(isCancelled) &&
+  eachOccurrence(series, { startMs: clock.nowMs(), endMs: Infinity }, null).next().done !== true;
+
 /** @param only the name of one calendar */
 export async function* comingMeetings(context: SchedulingContext, account: User, only?: string): AsyncGenerator<Copy> {
   const { core, options, clock } = context;
@@ -50,13 +55,7 @@ export async function* comingMeetings(context: SchedulingContext, account: User,
       for (const item of items) {
         const meeting = Meeting.of(item.text);
         const hasGuests = [...meeting.attendees.keys()].some((each) => each !== meeting.organiser);
-        if (
-          !hasGuests ||
-          [...meeting.parts.values()].every(isCancelled) ||
-          eachOccurrence(meeting.series, range, null).next().done
-        )
-          continue;
-        if (await isOwnAddress(context, account, meeting.organiser))
+        if (hasGuests && isComing(context, meeting) && (await isOwnAddress(context, account, meeting.organiser)))
           yield { collection: query.collection, item, meeting };
       }
     }

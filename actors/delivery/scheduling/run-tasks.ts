@@ -25,6 +25,7 @@ import { collectionsOf, type Task } from '../../user-data/collections/protocol.t
 import { formerOwnerAt, recordsOf } from '../routing/address-history.ts';
 import { type NoticeText, storeInInbox } from '../routing/server-notice.ts';
 import { tellAssistants } from './assistants.ts';
+import { formerOrganiserAt } from './former-organiser.ts';
 import { groupOf } from './groups.ts';
 import { MailChecks } from './mail-checks.ts';
 import { having, isServerScheduled, Meeting, mapPeople } from './meeting.ts';
@@ -144,8 +145,9 @@ async function deliverTo(
     id,
     message: direct,
     isDirect: true,
-    formerOrganiser: change.formerOrganiser,
     sentBy: change.sentBy,
+    formerOrganiser:
+      (await formerOrganiserAt(context, account.mailboxId, colleague.mailboxId, change.uid)) ?? change.formerOrganiser,
     sendsNoMail: change.sendsNoMail,
     mayCreate: notices.some(({ method }) => method === 'REQUEST'),
     isQuiet: notices.length === 0 || stop !== null,

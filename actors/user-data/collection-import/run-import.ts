@@ -11,9 +11,9 @@ import {
 } from '../../mail/calendar/import/entries.ts';
 import { readEntries, type Source } from '../../mail/calendar/import/files.ts';
 import { collectionLimits } from '../collections/protocol.ts';
-import type { Batch, Outcome } from './store-batch.ts';
+import type { Batch, MeetingOutcome, Outcome } from './store-batch.ts';
 
-export interface ImportRequest extends ReadOptions, Pick<Batch, 'type' | 'replace' | 'dryRun'> {
+export interface ImportRequest extends ReadOptions, Pick<Batch, 'type' | 'replace' | 'dryRun' | 'organisers'> {
   readonly address: string;
   /** One collection for everything. */
   readonly into: string | null;
@@ -23,15 +23,23 @@ export type FileEntry = Entry & { readonly file: string };
 
 export interface ImportPorts {
   readonly clock: Pick<Clock, 'after'>;
-  /** `storeBatch`, or an endpoint that calls it. */
+  /** `importBatch`, or an endpoint that calls it. */
   readonly store: (batch: Batch) => Promise<readonly Outcome[]>;
   /** Chooses the entries of one step, if the import runs in several. */
   readonly select?: (entries: AsyncIterable<FileEntry>) => AsyncIterable<FileEntry>;
   readonly onProgress?: (done: number, share: number) => void;
 }
 
+export interface MeetingsReport {
+  adopted: number;
+  roomsBooked: number;
+  /** The organisers that may stand for the account, each with the number of its meetings and the title of one. */
+  undecided: (NonNullable<MeetingOutcome['undecided']> & { readonly title: string; count: number })[];
+}
+
 export interface ImportReport extends Record<Outcome['kind'], number> {
   readonly collections: string[];
+  readonly meetings: MeetingsReport;
   readonly remarks: (Omit<Remark, 'kind'> & { readonly kind: Remark['kind'] | 'kept'; readonly file: string })[];
   /** The error that ended the import early. */
   stoppedBy: ErrorData | null;
@@ -42,6 +50,7 @@ const batchItemsMax = 100;
 const titleLengthMax = 200;
 /** Waits of 1, 2, 4 and 8 seconds outlast a failover. */
 const retriesMax = 4;
+const undecidedMax = 100;
 
 async function storeWithRetries({ store, clock }: ImportPorts, batch: Batch): Promise<readonly Outcome[]> {
   for (let retries = 0; ; retries++) {
@@ -54,6 +63,17 @@ async function storeWithRetries({ store, clock }: ImportPorts, batch: Batch): Pr
   }
 }
 
+function addMeeting(report: MeetingsReport, { isAdopted, roomsBooked = 0, undecided }: MeetingOutcome, title: string) {
+  if (isAdopted) report.adopted++;
+  report.roomsBooked += roomsBooked;
+  if (undecided === undefined) return;
+
+  const known = report.undecided.find(({ organiser }) => organiser === undecided.organiser);
+  if (known !== undefined) known.count++;
+  else if (report.undecided.length < undecidedMax)
+    report.undecided.push({ ...undecided, title: title.slice(0, titleLengthMax), count: 1 });
+}
+
 export async function runImport(source: Source, request: ImportRequest, ports: ImportPorts): Promise<ImportReport> {
   const { type, replace, dryRun } = request;
   const report: ImportReport = {
@@ -63,6 +83,7 @@ export async function runImport(source: Source, request: ImportRequest, ports: I
     kept: 0,
     refused: 0,
     collections: [],
+    meetings: { adopted: 0, roomsBooked: 0, undecided: [] },
     remarks: [],
     stoppedBy: null,
   };
@@ -84,6 +105,12 @@ export async function runImport(source: Source, request: ImportRequest, ports: I
 
     const into = targetOf(last);
     const texts = items.map(({ text }) => text);
+    // A single file can be another's public calendar, while an archive has only the user's own.
+    const own = new Set(source.isTree ? items.flatMap(({ ownOrganiser }) => ownOrganiser ?? []) : []);
+    const organisers = [...(request.organisers ?? []), ...own];
+    // The main calendar comes first, and has the meetings that the user also attends.
+    report.meetings.undecided = report.meetings.undecided.filter(({ organiser }) => !own.has(`mailto:${organiser}`));
+
     const outcomes = await storeWithRetries(ports, {
       type,
       into,
@@ -91,11 +118,15 @@ export async function runImport(source: Source, request: ImportRequest, ports: I
       texts,
       replace,
       dryRun,
+      ...(organisers.length > 0 && { organisers }),
     });
-    for (const [at, outcome] of outcomes.entries()) {
+    for (const [at, { meeting = {}, ...outcome }] of outcomes.entries()) {
       const { file, line, title } = items[at]!;
       if ('problem' in outcome) addRemark({ ...outcome, file, line, title });
       else report[outcome.kind]++;
+
+      addMeeting(report.meetings, meeting, title);
+      for (const problem of meeting.notes ?? []) addRemark({ kind: 'note', file, line, title, problem });
     }
     if (!report.collections.includes(into)) report.collections.push(into);
     done += items.length;

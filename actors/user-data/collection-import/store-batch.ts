@@ -34,11 +34,23 @@ export interface Batch {
   /** Keeps a stored item even if the batch has a later version. */
   readonly addsOnly?: boolean;
   readonly dryRun: boolean;
+  /** The organisers that stand for the account, for `people/calendars/import-meetings.ts`. */
+  readonly organisers?: readonly string[];
 }
 
-export type Outcome =
+export interface MeetingOutcome {
+  /** The account has become its organiser. */
+  readonly isAdopted?: true;
+  readonly roomsBooked?: number;
+  /** An organiser that may stand for the account. */
+  readonly undecided?: { readonly organiser: string; readonly name: string };
+  readonly notes?: readonly string[];
+}
+
+export type Outcome = { readonly meeting?: MeetingOutcome } & (
   | { readonly kind: 'imported' | 'updated' | 'unchanged' }
-  | { readonly kind: 'kept' | 'refused'; readonly problem: string };
+  | { readonly kind: 'kept' | 'refused'; readonly problem: string }
+);
 
 interface Target {
   readonly asker: Asker;
@@ -56,6 +68,8 @@ interface Plan {
 export const colorProperty = '{http://apple.com/ns/ical/}calendar-color';
 /** Holds the hash of what was imported. Any later edit breaks the match. */
 const importedHash = 'X-RINGPOST-IMPORTED';
+/** Holds the hash after the import's own changes to the organiser and the rooms. */
+const settledHash = 'X-RINGPOST-SETTLED';
 const lookupsAtOnceMax = 8;
 /** These concern one item. Any other error, such as a full quota, ends the import. */
 const itemCodes = ['itemChanged', 'uidConflict', 'wrongItemType', 'itemTooLarge'];
@@ -67,6 +81,13 @@ export async function ownCollections(asker: Asker, mailboxId: string, type: Coll
 
 const hashOf = (item: Component): string => contentHash(item.name === 'VCARD' ? [item] : item.components);
 const nameFor = (text: string): string => hash('sha256', text).slice(0, 32);
+
+const isUnedited = (stored: Component): boolean =>
+  [importedHash, settledHash].map((name) => textOf(stored, name)).includes(hashOf(stored));
+
+/** Marks a change of the import itself, which a later import must not take for the user's edit. */
+export const stillAsImported = (stored: Component, next: Component): Component =>
+  isUnedited(stored) ? withProperty(next, newProperty(settledHash, hashOf(next))) : next;
 
 async function planOf({ asker, mailboxId, batch, collection, all }: Target, given: string): Promise<Plan> {
   const { type } = batch;
@@ -101,8 +122,10 @@ async function planOf({ asker, mailboxId, batch, collection, all }: Target, give
   const [stored] = parseComponents(item.text ?? '');
   if (stored !== undefined && hashOf(stored) === content) return { outcome: { kind: 'unchanged' } };
 
-  const isUnedited = stored !== undefined && textOf(stored, importedHash) === hashOf(stored);
-  if (batch.replace || (!batch.addsOnly && isUnedited && isLaterVersion(membersOf(component), membersOf(stored))))
+  const isAsImported = stored !== undefined && isUnedited(stored);
+  if (isAsImported && textOf(stored, importedHash) === content) return { outcome: { kind: 'unchanged' } };
+
+  if (batch.replace || (!batch.addsOnly && isAsImported && isLaterVersion(membersOf(component), membersOf(stored))))
     return put('updated', item.name, item.etag);
   return { outcome: { kind: 'kept', problem: 'The account has a different version.' } };
 }

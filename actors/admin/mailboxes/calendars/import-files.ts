@@ -2,6 +2,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { OperationError, refused } from '../../../../runtime/base/errors.ts';
+import { commandLine } from '../../../../runtime/cli/advice.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { badFile, wrongUsage } from '../../../../runtime/cli/codes.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
@@ -15,6 +16,9 @@ import { decoderFor } from '../../../mail/charsets.ts';
 import { type ImportReport, runImport } from '../../../user-data/collection-import/run-import.ts';
 import type { CollectionType } from '../../../user-data/collections/protocol.ts';
 import { collectionImport } from './transfer-admin.ts';
+
+/** Returns the same command with one more `--organiser`. */
+type Repeat = (organiser: string) => string;
 
 const advice: Record<keyof ReadOptions, string> = {
   dateOrder: 'Use --date-order dmy or --date-order mdy.',
@@ -50,11 +54,26 @@ async function openSource({ io }: Cli, path: string): Promise<Source> {
   return sourceOf(sourceName(path), await readWhole(path, io, fileBytesMax));
 }
 
-function reportText(report: ImportReport, dryRun: boolean): string {
+function meetingLines({ meetings }: ImportReport, dryRun: boolean, repeat: Repeat): string[] {
+  const { adopted, roomsBooked, undecided } = meetings;
+  const lines = undecided.flatMap(({ organiser, name, title, count }) => [
+    `decide: ${organiser}${name && name !== organiser ? ` (${name})` : ''} is the organiser of ` +
+      `${formatPlural(count, 'coming meeting')}, such as "${title}". The account cannot update them for the guests. If they are its own, run:`,
+    `  ${repeat(organiser)}`,
+  ]);
+  if (adopted > 0)
+    lines.push(`The account ${dryRun ? 'would be' : 'is now'} the organiser of ${formatPlural(adopted, 'meeting')}.`);
+  if (roomsBooked > 0) lines.push(`Rooms ${dryRun ? 'to book' : 'booked'}: ${formatCount(roomsBooked)}.`);
+  return lines;
+}
+
+function reportText(report: ImportReport, dryRun: boolean, repeat: Repeat): string {
   const lines = report.remarks.map(({ kind, file, line, title, problem, option }) => {
     const place = `${file}${line === null ? '' : `:${line}`}${title && ` "${title}"`}`;
     return `${kind}: ${place}: ${problem}${option === undefined ? '' : ` ${advice[option]}`}`;
   });
+
+  lines.push(...meetingLines(report, dryRun, repeat));
 
   const counts = (['imported', 'updated', 'unchanged', 'kept', 'refused'] as const).map(
     (kind) => `${formatCount(report[kind])} ${kind}`,
@@ -76,7 +95,14 @@ export async function importFiles(cli: Cli, input: Input, type: CollectionType):
     dryRun,
     into: input.option('into'),
     replace: input.flag('replace'),
+    organisers: input.options('organiser'),
   };
+  const given = ['into', 'time-zone', 'encoding'].flatMap((name) => (input.option(name) === null ? [] : [name]));
+  const repeat: Repeat = (organiser) =>
+    commandLine('calendar import', [address, path], {
+      ...Object.fromEntries(given.map((name) => [name, input.option(name)!])),
+      organiser,
+    });
   const source = await openSource(cli, path);
 
   const progress = startProgress(cli.io, cli.clock, 'entries', input.flag('progress'));
@@ -85,7 +111,7 @@ export async function importFiles(cli: Cli, input: Input, type: CollectionType):
     store: async (batch) => (await cli.node.call(collectionImport, { address, ...batch })).outcomes,
     onProgress: (done, share) => progress.report(done, share),
   }).finally(() => progress.end());
-  await cli.print({ ...report, dryRun }, () => reportText({ ...report, stoppedBy }, dryRun));
+  await cli.print({ ...report, dryRun }, () => reportText({ ...report, stoppedBy }, dryRun, repeat));
 
   if (stoppedBy !== null) throw new OperationError(stoppedBy);
   if (report.refused > 0) {

@@ -37,13 +37,15 @@ export const collectionImport = adminRow({
       .readonly(),
     replace: z.boolean().default(false),
     dryRun: z.boolean().default(false),
+    /** The former addresses of the account, whose meetings it takes over. */
+    organisers: z.array(z.string().max(1_000)).max(collectionLimits.changesPerWrite).readonly().default([]),
   }),
   access: byAccount,
   auditFields: ['type'],
   async run(context, { address, ...batch }) {
     const { asker, mailboxId } = await open(context, address);
-    const { storeBatch } = await import('../../../user-data/collection-import/store-batch.ts');
-    return { outcomes: await storeBatch(asker, mailboxId, batch) };
+    const { importBatch } = await import('../../../people/calendars/import-meetings.ts');
+    return { outcomes: await importBatch({ ...context, ...asker }, { mailboxId, isByOperator: true }, batch) };
   },
 });
 

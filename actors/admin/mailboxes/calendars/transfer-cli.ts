@@ -10,6 +10,11 @@ const subjects = [
 const address = { name: '<address>', summary: 'an address of the account' };
 const progress = { flags: '--progress', summary: 'show progress even when standard error is not a terminal' };
 const timeZone = { flags: '--time-zone <name>', summary: 'the zone of times that have none, such as Europe/Berlin' };
+const organiser = {
+  flags: '--organiser <address>',
+  summary: 'a former address of the account, whose coming meetings it takes over',
+  isRepeatable: true,
+};
 
 export const transferCli: readonly CliRow[] = subjects.flatMap(({ type, word, noun, items, extension }): CliRow[] => [
   {
@@ -28,7 +33,7 @@ export const transferCli: readonly CliRow[] = subjects.flatMap(({ type, word, no
       { flags: '--replace', summary: 'overwrite entries of which the account has a different version' },
       { flags: '--dry-run', summary: 'report what would happen, and change nothing' },
       { flags: '--date-order <order>', summary: 'dmy or mdy, for dates such as 01/02/2027 in CSV (default: detected)' },
-      ...(type === 'calendar' ? [timeZone] : []),
+      ...(type === 'calendar' ? [timeZone, organiser] : []),
       {
         flags: '--encoding <name>',
         summary: 'charset of a file that is not Unicode, such as windows-1250 (default: detected)',

@@ -39,9 +39,17 @@ export interface ImportOptions {
   readonly dateOrder: 'dmy' | 'mdy' | null;
   /** For times without a zone. */
   readonly timeZone: string | null;
+  /** Former addresses of the user, whose coming meetings become theirs. */
+  readonly organisers?: readonly string[];
 }
 
 export interface ImportPart {
+  readonly meetings: {
+    readonly adopted: number;
+    readonly roomsBooked: number;
+    /** The organisers that may be the user, each with the number of its meetings and the title of one. */
+    readonly undecided: readonly { organiser: string; name: string; title: string; count: number }[];
+  };
   readonly counts: Readonly<Record<'imported' | 'updated' | 'unchanged' | 'kept' | 'refused', number>>;
   /** At most 500, with refusals first. */
   readonly remarks: readonly {

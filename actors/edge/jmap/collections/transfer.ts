@@ -5,10 +5,11 @@ import { scaledToMemory } from '../../../../runtime/base/memory.ts';
 import { parseCalendar } from '../../../mail/calendar/content-lines.ts';
 import { sourceOf } from '../../../mail/calendar/import/files.ts';
 import { calendarEnd, isKnownZone, ItemJoiner } from '../../../mail/calendar/join.ts';
+import { importBatch } from '../../../people/calendars/import-meetings.ts';
 import { listItems } from '../../../user-data/collection-access/items.ts';
 import { displayName, propertyText } from '../../../user-data/collection-access/properties.ts';
 import { type FileEntry, runImport } from '../../../user-data/collection-import/run-import.ts';
-import { colorProperty, storeBatch } from '../../../user-data/collection-import/store-batch.ts';
+import { colorProperty } from '../../../user-data/collection-import/store-batch.ts';
 import { accountIdOf } from '../accounts.ts';
 import { readBlob } from '../blobs.ts';
 import { type CollectionContext, requireHandle } from '../calendar/context.ts';
@@ -27,6 +28,7 @@ const importArguments = collectionRef.extend({
   replace: z.boolean(),
   dateOrder: z.enum(['dmy', 'mdy']).nullable(),
   timeZone: z.string().max(100).refine(isKnownZone, 'expected a zone such as Europe/Berlin').nullable(),
+  organisers: z.array(z.string().max(1_000)).max(100).default([]),
   after: z.int().min(0).nullable(),
 });
 const exportArguments = collectionRef.extend({ after: idText.nullable(), head: z.string().max(4 * 1024 * 1024) });
@@ -82,13 +84,15 @@ async function importStep(context: CollectionContext, args: Arguments): ResultOf
   const {
     stoppedBy,
     remarks,
+    meetings,
     collections: _titles,
     ...counts
   } = await runImport(source, request, {
     clock,
     select: (entries) => entriesOfStep(context, entries, after ?? 0, reached),
     // An id can be longer than the title in a batch.
-    store: (batch) => storeBatch(context, user.mailboxId, { ...batch, into: id ?? batch.into }),
+    store: (batch) =>
+      importBatch(context, { mailboxId: user.mailboxId, isByOperator: false }, { ...batch, into: id ?? batch.into }),
   });
   // The text of other errors can name nodes.
   if (stoppedBy !== null && !['overQuota', 'collectionLimit'].includes(stoppedBy.code))
@@ -97,6 +101,7 @@ async function importStep(context: CollectionContext, args: Arguments): ResultOf
   remarks.sort((a, b) => Number(b.kind === 'refused') - Number(a.kind === 'refused'));
   return {
     counts,
+    meetings,
     remarks: remarks.slice(0, remarksMax),
     share: reached.share,
     next: stoppedBy === null ? reached.next : null,

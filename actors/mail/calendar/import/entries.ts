@@ -39,6 +39,8 @@ export interface ItemEntry extends Place {
   /** The part of the file that has been read, from 0 to 1. */
   readonly share: number;
   readonly collection?: CalendarLabel;
+  /** The ORGANIZER, if that is the Google calendar from which the file was exported. */
+  readonly ownOrganiser?: string | undefined;
 }
 
 export type Entry = ItemEntry | Remark;

@@ -160,6 +160,15 @@ function withZones(entries: readonly Component[], zones: Zones): string {
   return itemText([...definitions, ...entries].flatMap(linesOf));
 }
 
+/** A Google calendar other than a person's main one is itself the organiser of its meetings. */
+export const isGoogleCalendar = (address: string): boolean => /@group\.calendar\.google\.com$/i.test(address);
+
+function ownOrganiserOf(components: readonly Component[], calendarTitle: string): string | undefined {
+  const line = components.flatMap((each) => firstOf(each, 'ORGANIZER') ?? [])[0];
+  const name = parameterOf(line, 'CN').replace(/\\(?=[,;])/g, '');
+  return line && isGoogleCalendar(line.value) && name !== '' && name === calendarTitle ? line.value : undefined;
+}
+
 function* sectionEntries(file: FileText, { head, byUid }: Section, options: ReadOptions, uids: Uids): Generator<Entry> {
   const zones = new Zones(head);
   const ownZone = textOf(head, 'X-WR-TIMEZONE');
@@ -197,7 +206,8 @@ function* sectionEntries(file: FileText, { head, byUid }: Section, options: Read
 
     const item = ({ line, title }: Place, components: Component[]): Entry => {
       const text = withZones(zone ? inZone(components, zone, zones, zone === ownZone) : components, zones);
-      return { kind: 'item', line, title, text, share: blocks[0]!.share, collection };
+      const ownOrganiser = ownOrganiserOf(components, collection.title);
+      return { kind: 'item', line, title, text, share: blocks[0]!.share, collection, ownOrganiser };
     };
     const { current, unrelated, outdated } =
       typeof uid === 'string' ? sortOut(entries) : { current: [], unrelated: entries, outdated: [] };
