@@ -5,6 +5,7 @@
 import { dayMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { pagesOf } from '../../../runtime/base/pages.ts';
+import { pacer } from '../../../runtime/threads/pacer.ts';
 import { english, type Phrases, phrasesFor } from '../../base/notice-language.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import type { Room } from '../../directory/collection-directory/protocol.ts';
@@ -127,6 +128,7 @@ async function conflictsOf(
   const { core, options, clock } = context;
   const { state, collections } = await storedHomeOf(context, account);
   const range = rangeOf(wanted, clock.nowMs());
+  const takeTurn = pacer(clock, account.accountId);
   const findOwner = ownerFinder(context, account);
   const clashes = new Map<Key | undefined, Occurrence | null>();
 
@@ -143,7 +145,7 @@ async function conflictsOf(
         for (const each of collisions(wanted, other, common, await findOwner(other.calendar)))
           clashes.set(each ? keyOfOccurrence(each) : undefined, each);
         // Two long series take a while, and the thread serves other requests too.
-        await new Promise<void>((resolve) => clock.soon(resolve));
+        await takeTurn();
       }
     }
   }

@@ -1,12 +1,14 @@
 /**
  * Serves the secret links of calendars. The path is the only credential, and is checked at each request.
  *
- * Anyone with a link can poll it, so files are built one at a time and kept until their calendar changes.
+ * Anyone with a link can poll it, so files are kept until their calendar changes. Large ones are built one at a time, which bounds
+ * the memory, and small ones do not wait for those.
  */
 import { Hono } from 'hono';
-import { fallback, OperationError } from '../../../runtime/base/errors.ts';
+import { fallback, OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import { isFeatureOn } from '../../../runtime/node/feature-check.ts';
+import { FairPermits, withPermit } from '../../../runtime/threads/fair-permits.ts';
 import { settingsOfCore } from '../../base/live-settings.ts';
 import { digest } from '../../mail/fingerprint.ts';
 import type { Handle } from '../../user-data/collection-access/home.ts';
@@ -17,6 +19,10 @@ type File = Uint8Array<ArrayBuffer>;
 
 const options = { principal: { kind: 'node', id: 'calendar-link' }, timeoutMs: 15_000 } as const;
 
+const smallBytesMax = 2 * 1024 * 1024;
+const waitingMax = 1_000;
+const tooManyWaiting = (): OperationError => tryLater('busy', 'Too many links of calendars are waiting.');
+
 const headers = {
   'cache-control': 'private, no-cache',
   'content-security-policy': "default-src 'none'; sandbox",
@@ -25,26 +31,35 @@ const headers = {
   'x-robots-tag': 'noindex',
 };
 
-export function calendarLinkApp({ core, bug }: Pick<RouteContext, 'core' | 'bug'>): Hono {
-  const context = { core, options };
+export function calendarLinkApp({ core, clock, bug }: Pick<RouteContext, 'core' | 'clock' | 'bug'>): Hono {
+  const context = { core, clock, options };
   const files = new LruCache<string, { readonly etag: string; readonly file: File | null }>(linkedBytesMax, {
     weigh: ({ file }) => 1_000 + (file?.length ?? 0),
   });
-  let building: Promise<unknown> = Promise.resolve();
+  const builders = [smallBytesMax, linkedBytesMax].map((bytesMax) => ({
+    bytesMax,
+    permits: new FairPermits(1, waitingMax),
+  }));
 
   /** Returns null if the calendar is too large. */
-  function fileOf(path: string, etag: string, handle: Handle): Promise<File | null> {
-    const built = building.then(async () => {
-      const cached = files.get(path);
-      if (cached?.etag === etag) return cached.file;
+  async function fileOf(path: string, etag: string, handle: Handle): Promise<File | null> {
+    const isBuilt = (): boolean => files.get(path)?.etag === etag;
+    for (const { bytesMax, permits } of builders) {
+      /** Returns undefined if the file is too large for this builder. */
+      const build = async (): Promise<File | null | undefined> => {
+        if (isBuilt()) return files.get(path)!.file;
 
-      const text = await linkedTextOf(context, handle).catch(fallback(null, 'calendarTooLarge'));
-      const file = text === null ? null : new TextEncoder().encode(text);
-      files.set(path, { etag, file });
-      return file;
-    });
-    building = Promise.allSettled([built]).then(() => null);
-    return built;
+        const text = await linkedTextOf(context, handle, bytesMax).catch(fallback(null, 'calendarTooLarge'));
+        if (text === null && bytesMax < linkedBytesMax) return undefined;
+
+        const file = text === null ? null : new TextEncoder().encode(text);
+        files.set(path, { etag, file });
+        return file;
+      };
+      const file = await (isBuilt() ? build() : withPermit(permits, handle.owner.accountId, build, tooManyWaiting));
+      if (file !== undefined) return file;
+    }
+    return null;
   }
 
   return new Hono()

@@ -1,6 +1,7 @@
 /** Runs the method calls of one request in order (RFC 8620 §3), within limits on time and on the size of the response. */
 import { errorData, tryLater } from '../../../runtime/base/errors.ts';
 import type { CallLink } from '../../../runtime/threads/side-thread.ts';
+import { pacer } from '../../../runtime/threads/pacer.ts';
 import { openAccount } from './accounts.ts';
 import {
   type Account,
@@ -30,8 +31,6 @@ export interface JmapResponse {
   readonly methodResponses: readonly Invocation[];
   readonly createdIds: Readonly<Record<string, string>> | undefined;
 }
-
-const sliceMs = 10;
 
 /** RFC 8620 §3.3 wants each capability named, but Bulwark webmail sends messages and reads the quota with only that of mail. */
 const impliedByMail: ReadonlySet<string> = new Set([capability.submission, capability.quota]);
@@ -80,7 +79,7 @@ class RequestRun {
   readonly #responseBytesMax = responseBytesMax();
   readonly #accounts = new Map<string, Promise<Account>>();
   readonly #untilMs: number;
-  #yieldedMs: number;
+  readonly #takeTurn: () => Promise<boolean>;
   #responseBytes = 0;
 
   constructor(
@@ -98,8 +97,8 @@ class RequestRun {
     this.#referencedCallIds = new Set(methodCalls.flatMap(([, args]) => referencedCallIds(args)));
     this.#using = new Set(using);
     this.createdIds = new Map(Object.entries(createdIds));
-    this.#yieldedMs = services.clock.monotonicMs();
-    this.#untilMs = this.#yieldedMs + requestMsMax;
+    this.#takeTurn = pacer(services.clock, caller.facts.accountId);
+    this.#untilMs = services.clock.monotonicMs() + requestMsMax;
   }
 
   /** @param isImplicit for a call that completes a change, which is neither resolved nor limited */
@@ -179,10 +178,7 @@ class RequestRun {
 
   async #pause(): Promise<void> {
     const { clock } = this.#services;
-    if (clock.monotonicMs() - this.#yieldedMs >= sliceMs) {
-      await new Promise<void>((resolve) => clock.soon(resolve));
-      this.#yieldedMs = clock.monotonicMs();
-    }
+    await this.#takeTurn();
     if (this.#link.isAbandoned() || clock.monotonicMs() >= this.#untilMs)
       throw tryLater('deadlinePassed', {
         problem: 'The request took too long.',

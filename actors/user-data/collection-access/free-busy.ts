@@ -3,6 +3,7 @@ import { hourMs } from '../../../runtime/base/durations.ts';
 import { fallback, tryLater } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { pagesOf } from '../../../runtime/base/pages.ts';
+import { pacer } from '../../../runtime/threads/pacer.ts';
 import { type BusyPeriod, busyPeriodsOf, type IsOwner, mergedPeriods } from '../../mail/calendar/busy.ts';
 import { type Component, parseCalendar, type Property, propertiesOf } from '../../mail/calendar/content-lines.ts';
 import type { TimeRange } from '../../mail/calendar/item-facts.ts';
@@ -41,7 +42,6 @@ interface View {
 
 const lookUpsMax = 200;
 const periodsMax = 50_000;
-const busyMsMax = 10;
 /** For all calendars of one account. */
 const answerMsMax = 15_000;
 
@@ -101,10 +101,11 @@ export async function busyTimesIn(
     );
 
   const periods: BusyPeriod[] = [];
-  let pausedMs = clock.monotonicMs();
+  const takeTurn = pacer(clock, options.principal.id);
   for await (const { items } of pagesOf(read)) {
     for (const { text, facts } of items.filter((item) => item.facts.type === 'VEVENT')) {
-      if (pausedMs > deadlineMs) throw tryLater('deadlinePassed', 'Computing the busy times took too long.');
+      await takeTurn();
+      if (clock.monotonicMs() > deadlineMs) throw tryLater('deadlinePassed', 'Computing the busy times took too long.');
 
       const calendar = parseCalendar(text!);
       if (calendar === null || periods.length > periodsMax) return [{ ...range, type: 'BUSY' }];
@@ -115,10 +116,6 @@ export async function busyTimesIn(
         if (period.type === 'BUSY' && period.startMs <= range.startMs && period.endMs >= range.endMs) return [period];
         periods.push(period);
       }
-
-      if (clock.monotonicMs() - pausedMs < busyMsMax) continue;
-      await new Promise<void>((resolve) => clock.soon(resolve));
-      pausedMs = clock.monotonicMs();
     }
   }
   return mergedPeriods(periods);

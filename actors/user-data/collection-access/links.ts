@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { refused } from '../../../runtime/base/errors.ts';
 import { pagesOf } from '../../../runtime/base/pages.ts';
 import type { Random } from '../../../runtime/base/random.ts';
+import { pacer } from '../../../runtime/threads/pacer.ts';
 import { busyTypeOf, type IsOwner } from '../../mail/calendar/busy.ts';
 import { type Component, parseCalendar } from '../../mail/calendar/content-lines.ts';
 import { serialise, withoutOccurrence } from '../../mail/calendar/edit.ts';
@@ -13,7 +14,7 @@ import { type Collection, collectionsOf, type Grantee } from '../collections/pro
 import { ownerFinder } from './free-busy.ts';
 import { type Handle, ownHandle, storedHomeOf } from './home.ts';
 import { isMasked, listItems } from './items.ts';
-import { accountById, type Asker } from './people.ts';
+import { type AccessContext, accountById, type Asker } from './people.ts';
 import { displayName, propertyText } from './properties.ts';
 import type { Owner } from './sharing.ts';
 
@@ -94,10 +95,15 @@ function busyPartOf(calendar: Component, isOwner: IsOwner): Component | null {
 
 /**
  * Returns the events as one file. It has no alarms, which would ring for each subscriber.
- * @throws {OperationError} `calendarTooLarge`
+ * @throws {OperationError} `calendarTooLarge`, if they have more than `bytesMax`
  */
-export async function linkedTextOf(context: Asker, handle: Handle): Promise<string> {
+export async function linkedTextOf(
+  context: AccessContext,
+  handle: Handle,
+  bytesMax: number = linkedBytesMax,
+): Promise<string> {
   const joiner = new ItemJoiner();
+  const takeTurn = pacer(context.clock, handle.owner.accountId);
   const findOwner = ownerFinder(context, handle.owner);
   // The masks are applied below, because they drop the owner's answer.
   const read = (after: string | null) => listItems(context, { ...handle, masks: 'none' }, { after, withText: true });
@@ -105,6 +111,7 @@ export async function linkedTextOf(context: Asker, handle: Handle): Promise<stri
   let sizeBytes = 0;
   for await (const { items } of pagesOf(read)) {
     for (const item of items) {
+      await takeTurn();
       let calendar = item.facts.type === 'VEVENT' ? parseCalendar(item.text!) : null;
       if (calendar !== null && isMasked(handle, item)) {
         const isOwner = await findOwner(calendar);
@@ -116,9 +123,9 @@ export async function linkedTextOf(context: Asker, handle: Handle): Promise<stri
       joiner.add(calendar);
       sizeBytes += isMasked(handle, item) ? Buffer.byteLength(serialise(calendar)) : item.sizeBytes;
     }
-    if (sizeBytes > linkedBytesMax) {
+    if (sizeBytes > bytesMax) {
       throw refused('calendarTooLarge', {
-        problem: `The events of this calendar have more than ${linkedBytesMax} bytes.`,
+        problem: `The events of this calendar have more than ${bytesMax} bytes.`,
         fix: 'ask its owner to move old events to another calendar.',
       });
     }

@@ -10,6 +10,7 @@ import type { Clock } from '../../../../runtime/base/clock.ts';
 import { OperationError, refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { sleep } from '../../../../runtime/base/waiting.ts';
 import { FeatureCheck } from '../../../../runtime/node/feature-check.ts';
+import { pacer } from '../../../../runtime/threads/pacer.ts';
 import { LiveSettings } from '../../../base/live-settings.ts';
 import { complianceClasses, methods } from '../../dav/methods.ts';
 import { DavError, type DavRequest, davLimits, type Reply } from '../../dav/request.ts';
@@ -30,7 +31,6 @@ type DavContext = Context<JmapEnv>;
 const chunkLength = 128 * 1024;
 /** The bytes of a request, its text, and what is parsed of it. */
 const memoryFactor = 4;
-const turnMs = 10;
 const slowStepMs = 50;
 const recheckAfterMs = 1_000;
 /** A client gets 503 before its own timeout. */
@@ -121,23 +121,20 @@ async function serve(context: RouteContext, c: DavContext, login: Login): Promis
       path: new URL(c.req.url).pathname,
       body,
       header: (name) => c.req.header(name),
-      ...pacing(context.clock, () => incoming.socket.destroyed),
+      ...pacing(context.clock, facts.accountId, () => incoming.socket.destroyed),
     };
     return await send(c, await method.run(request), request.pause);
   });
 }
 
-export function pacing(clock: Clock, isGone: () => boolean): Pick<DavRequest, 'pause' | 'compute'> {
+export function pacing(clock: Clock, accountId: string, isGone: () => boolean): Pick<DavRequest, 'pause' | 'compute'> {
   const beganMs = clock.monotonicMs();
-  let resumedMs = beganMs;
+  const takeTurn = pacer(clock, accountId);
 
   async function pause(): Promise<void> {
-    if (clock.monotonicMs() - resumedMs < turnMs) return;
-    await new Promise<void>((resolve) => clock.soon(resolve));
-    resumedMs = clock.monotonicMs();
-
-    if (isGone()) throw connectionLost();
-    if (resumedMs - beganMs > davLimits.requestMs) throw tryLater('deadlinePassed', 'The request took too long.');
+    if ((await takeTurn()) && isGone()) throw connectionLost();
+    if (clock.monotonicMs() - beganMs > davLimits.requestMs)
+      throw tryLater('deadlinePassed', 'The request took too long.');
   }
 
   async function compute<Value>(step: () => Value): Promise<Value> {

@@ -34,6 +34,7 @@ const rangeDaysMax = 400;
 const occurrencesMax = 10_000;
 /** One series that repeats each minute must not displace the others. */
 const seriesOccurrencesMax = 1_500;
+const occurrencesPerStep = 50;
 const listedTextMax = 300;
 
 export const eventRef = z.object({
@@ -168,7 +169,11 @@ export async function queryEvents(context: CollectionContext, args: Arguments): 
         const found = occurrencesOf(meeting.calendar, range, timeZone);
         const occurrences = found.occurrences.slice(0, seriesOccurrencesMax);
         isComplete &&= found.isComplete && occurrences.length === found.occurrences.length;
-        listed.push(...(await presenter.list(handle, item, meeting, occurrences)).filter(isInRange));
+        while (occurrences.length > 0) {
+          await context.call.pause();
+          const step = occurrences.splice(0, occurrencesPerStep);
+          listed.push(...(await presenter.list(handle, item, meeting, step)).filter(isInRange));
+        }
       }
     }
   }

@@ -182,7 +182,7 @@ void test('colleagues see busy times, and neither a failure nor a missing right 
 
 void test('a secret link serves the events until it is replaced or revoked', async () => {
   const { context, run, ann, put, calendarOf } = await officeIn(world);
-  const app = calendarLinkApp({ core: context.core, bug: (_what, error) => assert.ifError(error) });
+  const app = calendarLinkApp({ ...context, bug: (_what, error) => assert.ifError(error) });
   const textAt = async (url: string): Promise<string> => await (await app.request(url)).text();
   await put(await calendarOf(ann), eventAt(10, 'SUMMARY:Fair', 'BEGIN:VALARM', 'TRIGGER:-PT5M', 'END:VALARM'));
 

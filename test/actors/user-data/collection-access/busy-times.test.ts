@@ -2,6 +2,7 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { calendarLinkApp } from '../../../../actors/edge/http/calendar-link-app.ts';
 import { busyPeriodsOf } from '../../../../actors/mail/calendar/busy.ts';
 import { parseCalendar } from '../../../../actors/mail/calendar/content-lines.ts';
 import { freeBusyOf } from '../../../../actors/user-data/collection-access/free-busy.ts';
@@ -64,4 +65,33 @@ void test('free/busy and a busy link leave out what is declined or free, also by
     expected,
   );
   assert.equal(file.components.length, 3);
+});
+
+void test('a small link is served while a large one is being built', async () => {
+  const { context, ann, bob, put, calendarOf, run } = await officeIn(world);
+  for (const hour of [10, 11, 12])
+    await put(await calendarOf(ann), eventAt(hour, `DESCRIPTION:${'x'.repeat(900_000)}`));
+  await put(await calendarOf(bob), eventAt(10));
+
+  const isBuilding = Promise.withResolvers<void>();
+  const mayFinish = Promise.withResolvers<void>();
+  let buildCount = 0;
+  const query = async (ref: { key: string }, question: { kind: string; after?: unknown }, options: unknown) => {
+    // The first attempt finds that the calendar is large.
+    if (ref.key === ann.mailboxId && question.kind === 'list' && question.after === null && ++buildCount === 2) {
+      isBuilding.resolve();
+      await mayFinish.promise;
+    }
+    return await context.core.query(ref as never, question as never, options as never);
+  };
+  const core = new Proxy(context.core, {
+    get: (target, name) => (name === 'query' ? query : Reflect.get(target, name).bind(target)),
+  });
+  const app = calendarLinkApp({ ...context, core, bug: (_what, error) => assert.ifError(error) });
+
+  const large = app.request((await run('calendar link ann@')).url);
+  await isBuilding.promise;
+  assert.match(await (await app.request((await run('calendar link bob@')).url)).text(), /UID:at10/);
+  mayFinish.resolve();
+  assert.equal((await (await large).text()).match(/^UID/gm)?.length, 3);
 });

@@ -171,7 +171,7 @@ void test('work yields after its turn, rests after a slow step, and ends at the 
       return () => {};
     },
   };
-  const { compute, pause } = pacing(clock, () => false);
+  const { compute, pause } = pacing(clock, 'ann', () => false);
   for (const stepMs of [4, 4, 4, 100]) await compute(() => (nowMs += stepMs));
   assert.deepEqual(waits, [0, 700, 0]);
 
