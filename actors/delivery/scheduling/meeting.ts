@@ -22,7 +22,8 @@ import {
 } from '../../mail/calendar/edit.ts';
 import { personOf } from '../../mail/calendar/invitation.ts';
 import { listedDates } from '../../mail/calendar/occurrences.ts';
-import { keyOf, membersOf, Series } from '../../mail/calendar/series.ts';
+import { keyOf, membersOf, midnightOf, Series } from '../../mail/calendar/series.ts';
+import type { Moment } from '../../mail/calendar/times.ts';
 import { utcText, wallTimeOf } from '../../mail/calendar/values.ts';
 import type { Method } from './message.ts';
 import { RegularDates, timeNames } from './regular-dates.ts';
@@ -188,7 +189,7 @@ export class Meeting {
 
   get excluded(): ReadonlySet<number> {
     return (this.#excluded ??= new Set(
-      listedDates(this.series, 'EXDATE').map(({ start }) => keyOf(this.series.aligned(start))),
+      listedDates(this.series, 'EXDATE').map(({ start }) => keyOf(this.series.originalStart(start))),
     ));
   }
 
@@ -231,10 +232,21 @@ export class Meeting {
 
   /** Returns the parts of a message by the keys that they have here. The keys differ if it gives a time for a date. */
   align(message: Meeting): Map<Key, Component> {
+    const series = message.series.start === null ? this.series : message.series;
+    const keyFor = (id: Moment): number => {
+      const key = keyOf(series.originalStart(id));
+      if (series.start !== null || this.parts.has(key) || id.wallMs !== midnightOf(id.wallMs)) return key;
+
+      // A guest of single occurrences has no master that gives the time of day.
+      const isOnDay = (part: Component): boolean =>
+        midnightOf(this.series.read(firstOf(part, 'RECURRENCE-ID'))!.wallMs) === id.wallMs;
+      const onDay = [...this.series.overrides].filter(([, part]) => isOnDay(part));
+      return onDay.length === 1 ? onDay[0]![0] : key;
+    };
     return new Map(
       [...message.parts.values()].map((part) => {
         const id = message.series.read(firstOf(part, 'RECURRENCE-ID'));
-        return [id && keyOf(this.series.aligned(id, message.series.start ?? this.series.start)), part];
+        return [id && keyFor(id), part];
       }),
     );
   }

@@ -127,7 +127,10 @@ export function alarmsIn(calendar: Component, range: TimeRange, owner: AlarmOwne
     for (const alarm of alarmsOf(series, trigger, range, owner.zone)) {
       isComplete &&= alarm !== null;
       if (alarm === null || alarm.atMs < range.startMs || alarm.atMs >= range.endMs) continue;
-      if (alarm.atMs > trigger.members.get(alarm.occurrence.component)!) alarms.push(alarm);
+
+      const { component } = alarm.occurrence;
+      if (alarm.atMs > trigger.members.get(component)!)
+        alarms.push({ ...alarm, occurrence: { ...alarm.occurrence, component: series.titled(component) } });
     }
   }
   return { alarms: alarms.sort((a, b) => a.atMs - b.atMs), isComplete };

@@ -175,7 +175,10 @@ export function readInvitation(calendar: Component, labelledMethod: string | nul
       scope: range === 'THISANDFUTURE' ? 'following' : isOccurrence(event) ? 'one' : 'all',
       isCancelled: method === 'CANCEL' || isCancelled(event),
       needsReply: toAnswer.includes(event),
-      title: shortened(textOf(event, 'SUMMARY'), lineLengthMax),
+      title: shortened(
+        textOf(event, 'SUMMARY') || textOf(shown.find((each) => !isOccurrence(each)) ?? event, 'SUMMARY'),
+        lineLengthMax,
+      ),
       place: shortened(place, lineLengthMax),
       comment: shortened(commentOf(event, method), textLengthMax),
       description: shortened(description, textLengthMax),

@@ -96,8 +96,8 @@ function* ruledStarts(series: Series, name: 'RRULE' | 'EXRULE', walls: TimeRange
     if (rule === null) return yield null;
 
     const until = momentOf(series.zones, rule.until, '');
-    const last = until && (until.isDate ? series.atWallTime(start, until.wallMs + dayMs - 1) : series.aligned(until));
-    for (const wallMs of rule.between(walls.startMs, Math.min(walls.endMs, last?.wallMs ?? Infinity))) {
+    const lastMs = until === null ? Infinity : series.lastWallMs(until);
+    for (const wallMs of rule.between(walls.startMs, Math.min(walls.endMs, lastMs))) {
       if (wallMs === null || ++count > candidatesMax) return yield null;
       yield series.atWallTime(start, wallMs);
     }
@@ -138,7 +138,7 @@ export function* eachOccurrence(series: Series, range: TimeRange, zone: Floating
 
   const excluded = listedDates(series, 'EXDATE').map(({ start }) => start);
   const excludedDays = new Set(excluded.filter(({ isDate }) => isDate).map(keyOf));
-  const taken = new Set(excluded.map((each) => keyOf(series.aligned(each))));
+  const taken = new Set(excluded.map((each) => keyOf(series.originalStart(each))));
   const take = (id: Moment): boolean => {
     const isOpen = !taken.has(keyOf(id)) && !excludedDays.has(midnightOf(id.wallMs));
     taken.add(keyOf(id));
@@ -147,7 +147,7 @@ export function* eachOccurrence(series: Series, range: TimeRange, zone: Floating
 
   const templates: Template[] = [];
   for (const [, component] of [...series.overrides].sort(([a], [b]) => a - b)) {
-    const id = series.aligned(series.read(firstOf(component, 'RECURRENCE-ID'))!);
+    const id = series.originalStart(series.read(firstOf(component, 'RECURRENCE-ID'))!);
     const start = series.startOf(component) ?? id;
     const length = series.lengthOf(component, start);
     if (changesFuture(component)) templates.push({ component, id, start, length });

@@ -68,7 +68,7 @@ export function withLimitedRecurrence(
     const id = series.read(firstOf(member, 'RECURRENCE-ID'));
     if (id === null || inRange.has(member)) return member;
 
-    const start = series.aligned(id);
+    const start = series.originalStart(id);
     const startMs = instantOf(start, floatingZone);
     const endMs = length ? instantOf(series.after(start, length), floatingZone) : startMs;
     return startMs < range.endMs && (endMs > range.startMs || startMs >= range.startMs) ? member : null;

@@ -5,8 +5,16 @@
  * The key is the same in whichever form a client writes RECURRENCE-ID or EXDATE.
  */
 import { dayMs } from '../../../runtime/base/durations.ts';
-import { type Component, componentsOf, firstOf, type Property, parameterOf, textOf } from './content-lines.ts';
-import { type Moment, momentOf } from './times.ts';
+import {
+  type Component,
+  componentsOf,
+  firstOf,
+  type Property,
+  parameterOf,
+  propertiesOf,
+  textOf,
+} from './content-lines.ts';
+import { type Moment, meantDayMs, momentOf } from './times.ts';
 import { durationOf } from './values.ts';
 import { Zones } from './zones.ts';
 
@@ -34,6 +42,8 @@ export class Series {
   readonly start: Moment | null;
   /** By key. If two have the same, the higher SEQUENCE counts, and then the later one. */
   readonly overrides = new Map<number, Component>();
+  #isFromExchange: boolean | undefined;
+  #otherStarts: ((key: number) => boolean) | undefined;
 
   constructor(calendar: Component) {
     this.zones = new Zones(calendar);
@@ -60,7 +70,7 @@ export class Series {
   /** Null for a master. */
   keyOf(member: Component): number | null {
     const id = this.read(firstOf(member, 'RECURRENCE-ID'));
-    return id && keyOf(this.aligned(id));
+    return id && keyOf(this.originalStart(id));
   }
 
   /** Returns a moment of the same kind and zone as `like`. */
@@ -80,6 +90,50 @@ export class Series {
       return this.atWallTime(like, midnightOf(moment.wallMs) + like.wallMs - midnightOf(like.wallMs));
     if (like.zone === moment.zone) return moment;
     return like.ms === null || moment.ms === null ? this.atWallTime(like, moment.wallMs) : this.atKey(like, moment.ms);
+  }
+
+  /**
+   * Returns the original start that a RECURRENCE-ID or EXDATE means. Exchange names an occurrence by the midnight of its date
+   * (MS-OXCICAL §2.1.3.1.1.20.20), also if it starts later or has no time.
+   */
+  originalStart(id: Moment): Moment {
+    const { master, start } = this;
+    if (master === undefined || start === null || id.isDate) return this.aligned(id);
+
+    const onDay = (wallMs: number): Moment => this.aligned({ wallMs, isDate: true, ms: null, zone: null });
+    if (start.isDate)
+      return (this.#isFromExchange ??= master.properties.some(({ name }) => name.startsWith('X-MICROSOFT-')))
+        ? onDay(meantDayMs(id))
+        : this.aligned(id);
+
+    const exact = this.aligned(id);
+    const midnight = [exact, id].find(({ wallMs }) => wallMs === midnightOf(wallMs));
+    if (midnight === undefined || exact.wallMs === onDay(exact.wallMs).wallMs) return exact;
+    return (this.#otherStarts ??= this.#readOtherStarts(master))(keyOf(exact)) ? exact : onDay(midnight.wallMs);
+  }
+
+  /** Returns a test of whether an occurrence may start at a key although that is not the master's time of day. */
+  #readOtherStarts(master: Component): (key: number) => boolean {
+    if (propertiesOf(master, 'RRULE').some(({ value }) => /HOUR|MINUTE|SECOND/i.test(value))) return () => true;
+
+    const added = propertiesOf(master, 'RDATE').flatMap((line) =>
+      line.value.split(',').flatMap((text) => this.read(line, text.split('/', 1)[0]) ?? []),
+    );
+    const keys = new Set(added.map((each) => keyOf(this.aligned(each))));
+    return (key) => keys.has(key);
+  }
+
+  /** Returns the last wall time at which an UNTIL lets an occurrence start. */
+  lastWallMs(until: Moment): number {
+    if (until.isDate) return until.wallMs + dayMs - 1_000;
+    return this.start?.isDate ? meantDayMs(until) : this.aligned(until).wallMs;
+  }
+
+  /** Gives a changed occurrence without a title that of its series. */
+  titled(member: Component): Component {
+    const title = this.master && firstOf(this.master, 'SUMMARY');
+    if (title === undefined || textOf(member, 'SUMMARY') !== '') return member;
+    return { ...member, properties: [title, ...member.properties] };
   }
 
   /** An end before the start counts as missing. RFC 5545 §3.6.1, §3.8.5.3 */

@@ -1,5 +1,5 @@
 /** The times of an event as instants (RFC 5545 §3.8.2, §3.8.5). A series is described, and not expanded. */
-import { dayMs } from '../../../runtime/base/durations.ts';
+import { dayMs, hourMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { type Component, firstOf, parameterOf, propertiesOf, textOf } from './content-lines.ts';
 import { durationOf, type Rule, ruleOf, wallTimeOf } from './values.ts';
 import type { Zones } from './zones.ts';
@@ -33,6 +33,8 @@ export interface Times {
 
 const datesMax = 20;
 const zoneLengthMax = 255;
+/** New Zealand in summer. Midnight further east cannot be told from that of Hawaii. */
+const eastMsMax = 13 * hourMs;
 
 export function momentOf(zones: Zones, text: string, zoneName: string): Moment | null {
   const wallMs = wallTimeOf(text);
@@ -41,6 +43,15 @@ export function momentOf(zones: Zones, text: string, zoneName: string): Moment |
   const isDate = !/t/i.test(text);
   const zone = isDate ? null : /z/i.test(text) ? 'UTC' : zoneName.slice(0, zoneLengthMax) || null;
   return { wallMs, isDate, zone, ms: zone === null ? null : zones.instantOf(zone, wallMs) };
+}
+
+/**
+ * Reads a time that stands for a date. Exchange writes a date as its local midnight in UTC, which east of Greenwich is on the day
+ * before. Other programs write the last second or minute of the day.
+ */
+export function meantDayMs({ wallMs, zone }: Moment): number {
+  const isLocalMidnight = zone === 'UTC' && wallMs % (15 * minuteMs) === 0;
+  return Math.floor((wallMs + (isLocalMidnight ? eastMsMax : 0)) / dayMs) * dayMs;
 }
 
 function datesOf(zones: Zones, event: Component, name: string, count: number): Dates {
@@ -78,6 +89,7 @@ export function timesOf(zones: Zones, event: Component): Times {
   const start = read('DTSTART') ?? read('RECURRENCE-ID');
   const end = read('DTEND') ?? endAfter(zones, start, textOf(event, 'DURATION'));
   const rule = ruleOf(event);
+  const until = momentOf(zones, rule?.until ?? '', '');
 
   // Outlook writes an all-day event from midnight to midnight in the organiser's zone.
   const flag = firstOf(event, 'X-MICROSOFT-CDO-ALLDAYEVENT') ?? firstOf(event, 'X-MICROSOFT-MSNCALENDAR-ALLDAYEVENT');
@@ -96,7 +108,7 @@ export function timesOf(zones: Zones, event: Component): Times {
     due: read('DUE'),
     formerStart: fitted(read('X-MS-OLK-ORIGINALSTART') ?? read('RECURRENCE-ID')),
     rule,
-    until: fitted(momentOf(zones, rule?.until ?? '', '')),
+    until: fitted(until && start?.isDate ? { ...until, wallMs: meantDayMs(until) } : until),
     added: list('RDATE'),
     excluded: list('EXDATE'),
   };

@@ -41,5 +41,8 @@ const places = new Map(
   ),
 );
 
-export const ianaNameOf = (windowsName: string): string | undefined =>
-  places.get(windowsName.toLowerCase().replace(/ (?:standard|daylight) time/, ''));
+/** Outlook appends a number if a file has several versions of a zone. */
+export function ianaNameOf(windowsName: string): string | undefined {
+  const name = windowsName.toLowerCase().replace(/ (?:standard|daylight) time/, '');
+  return places.get(name) ?? places.get(name.replace(/ \d+$/, ''));
+}

@@ -156,7 +156,7 @@ export function withReminders(
 export function fieldsOf({ calendar, series, organiser }: Meeting, occurrence: Occurrence): EventFields {
   const part = occurrence.component;
   return {
-    title: simpleFields.title.read(part),
+    title: simpleFields.title.read(series.titled(part)),
     time: eventTimeOf(occurrence),
     place: simpleFields.place.read(part),
     description: simpleFields.description.read(part),

@@ -86,7 +86,7 @@ class Presenter {
     const hidesText = isMasked(handle, item);
     const mayWrite = handle.right !== 'read' && !hidesText;
     const describe = (part: Component) => ({
-      title: hidesText ? '' : textOf(part, 'SUMMARY').slice(0, listedTextMax),
+      title: hidesText ? '' : textOf(meeting.series.titled(part), 'SUMMARY').slice(0, listedTextMax),
       place: textOf(part, 'LOCATION').slice(0, listedTextMax),
       isBusy: simpleFields.isBusy.read(part),
       isCancelled: isCancelled(part),

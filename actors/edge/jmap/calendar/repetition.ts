@@ -20,7 +20,7 @@ export const isInWeek = (wallMs: number, week: number): boolean =>
 /** Returns the last wall time at which the rule lets an occurrence start, or null. */
 export function untilOf(series: Series): number | null {
   const until = momentOf(series.zones, ruleOf(series.master!)?.until ?? '', '');
-  return until && (until.isDate ? until.wallMs + dayMs - 1_000 : series.aligned(until).wallMs);
+  return until && series.lastWallMs(until);
 }
 
 /** RFC 5545 §3.3.10: UNTIL has the kind of DTSTART, and is in UTC if that has a zone. */

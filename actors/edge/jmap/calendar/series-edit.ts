@@ -117,7 +117,7 @@ function mapDates(
 
     const dates = line.value.split(',').flatMap((text) => {
       const start = series.read(line, text.split('/', 1)[0]);
-      return start ? { text, start: series.aligned(start) } : [];
+      return start ? { text, start: line.name === 'EXDATE' ? series.originalStart(start) : series.aligned(start) } : [];
     });
     return change(line, dates);
   });

@@ -195,3 +195,12 @@ void test("after any edits, the mail leaves an attendee with the organiser's occ
   });
   fc.assert(check, { seed: 6638, numRuns: 60 });
 });
+
+void test('a message that names an occurrence by its midnight finds it, with or without a master', () => {
+  const message = Meeting.of(calendar('m', [time('RECURRENCE-ID', '05T00'), hour('05T10')]));
+  for (const stored of [
+    [hour('04T10'), daily],
+    [time('RECURRENCE-ID', '05T10'), hour('05T10')],
+  ])
+    assert.deepEqual([...Meeting.of(calendar('m', stored)).align(message).keys()], [Date.UTC(2099, 4, 5, 8)]);
+});

@@ -9,6 +9,7 @@ import {
   parameterOf,
   parseComponents,
   propertyOf,
+  textOf,
 } from '../../../../actors/mail/calendar/content-lines.ts';
 import {
   escaped,
@@ -311,4 +312,49 @@ void test('cards are filtered and cut by property, group, parameter and collatio
 
   const part = selected(card, { name: 'VCARD', properties: [{ name: 'tel', withoutValue: true }], components: [] });
   assert.deepEqual(linesOf(part), ['BEGIN:VCARD', 'item1.TEL;TYPE="work,voice":', 'END:VCARD']);
+});
+
+const startsOf = (lines: string): string[] =>
+  occurrencesOf(calendarOf(lines), allTime).occurrences.map(({ start }) => utcText(start.wallMs).slice(6, 11));
+
+void test('an all-day series ends on the date that its UNTIL means, however a program writes it', () => {
+  const untils = ['20310305T230000Z', '20310305T110000Z', '20310305T183000Z', '20310306T080000Z', '20310306T235959Z'];
+  for (const until of [...untils, '20310306T000000Z', '20310306T225959Z', '20310306T230000', '20310306'])
+    assert.deepEqual(
+      startsOf(`DTSTART;VALUE=DATE:20310305 RRULE:FREQ=DAILY;UNTIL=${until}`),
+      ['05T00', '06T00'],
+      until,
+    );
+});
+
+void test('an occurrence that is named by the midnight of its date is found, unless one starts then', () => {
+  const moved = (id: string): string => `${next} RECURRENCE-ID${id} DTSTART;${berlin}:20270327T150000`;
+  for (const id of [`;${berlin}:20270327T000000`, ':20270327T000000Z', ':20270326T230000Z']) {
+    assert.deepEqual(startsOf(`${daily} EXDATE${id}`), ['26T10', '28T10', '29T10'], id);
+    assert.deepEqual(startsOf(`${daily} ${moved(id)}`), ['26T10', '27T15', '28T10', '29T10'], id);
+  }
+
+  const midnight = `;${berlin}:20270327T000000`;
+  assert.deepEqual(startsOf(`${daily} RDATE${midnight} EXDATE${midnight}`), ['26T10', '27T10', '28T10', '29T10']);
+  assert.deepEqual(startsOf(`${daily};BYHOUR=0,10 EXDATE${midnight}`), ['26T10', '27T10', '28T00']);
+  const evening = 'DTSTART;TZID=America/New_York:20270105T190000 RRULE:FREQ=DAILY;COUNT=3';
+  assert.deepEqual(startsOf(`${evening} EXDATE:20270107T000000Z`), ['05T19', '07T19']);
+
+  const days = 'DTSTART;VALUE=DATE:20310305 RRULE:FREQ=DAILY;COUNT=3 EXDATE:20310305T230000Z';
+  assert.deepEqual(startsOf(`${days} X-MICROSOFT-CDO-ALLDAYEVENT:TRUE`), ['05T00', '07T00']);
+});
+
+void test('a changed occurrence without a title has that of its series', () => {
+  const override = (day: number): string => `${next} RECURRENCE-ID;${berlin}:202703${day}T100000`;
+  const series = new Series(calendarOf(`${daily} SUMMARY:Series ${override(27)} ${override(28)} SUMMARY:Own`));
+  const titles = [...series.overrides.values()].map((each) => textOf(series.titled(each), 'SUMMARY'));
+  assert.deepEqual(titles, ['Series', 'Own']);
+});
+
+void test('a zone of Windows is known with a number appended', () => {
+  const { zones } = new Series(calendarOf(daily));
+  const offsetsMs = ['W. Europe Standard Time 1', 'Russia Time Zone 3', 'Russia Time Zone 3 1', 'Nowhere 1'].map(
+    (name) => zones.instantOf(name, Date.UTC(2027, 0, 1, 12)),
+  );
+  assert.deepEqual(offsetsMs, [...[11, 8, 8].map((hour) => Date.UTC(2027, 0, 1, hour)), null]);
 });
