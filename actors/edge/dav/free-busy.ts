@@ -11,9 +11,11 @@ import {
   textOf,
 } from '../../mail/calendar/content-lines.ts';
 import type { TimeRange } from '../../mail/calendar/item-facts.ts';
-import { instantOf } from '../../mail/calendar/occurrences.ts';
+import { allTime, instantOf } from '../../mail/calendar/occurrences.ts';
 import { Series } from '../../mail/calendar/series.ts';
 import { busyTimesIn, freeBusyOf, zoneOfUser } from '../../user-data/collection-access/free-busy.ts';
+import { handlesSharedBy } from '../../user-data/collection-access/home.ts';
+import { accountAt } from '../../user-data/collection-access/people.ts';
 import { rangeIn } from './item-queries.ts';
 import { DavError, type DavRequest, davLimits, type Reply } from './request.ts';
 import type { ResourceOf } from './resources.ts';
@@ -22,6 +24,8 @@ import { documentStart, type Element, element, escaped, href, xmlType } from './
 interface Question {
   readonly uid: string;
   readonly range: TimeRange;
+  /** The meeting that the client is editing, or ''. */
+  readonly maskedUid: string;
   readonly organiser: Property;
   readonly attendees: readonly Property[];
 }
@@ -76,14 +80,32 @@ function questionOf(body: Uint8Array): Question {
 
   const range = { startMs: instantOf(start, null), endMs: instantOf(end, null) };
   if (range.endMs <= range.startMs) throw invalid('DTEND must be after DTSTART.');
-  return { uid: textOf(question, 'UID'), range, organiser, attendees };
+  return {
+    uid: textOf(question, 'UID'),
+    maskedUid: textOf(question, 'X-CALENDARSERVER-MASK-UID'),
+    range,
+    organiser,
+    attendees,
+  };
 }
 
-/** The rights are those of the signed-in user. ORGANIZER is only echoed, because a client names the owner of a shared calendar there. */
+/** Returns the account for which the user edits a meeting: the named one if the user may write to a calendar of it, else their own. */
+async function organiserIdOf({ context, user }: DavRequest, organiser: Property): Promise<string> {
+  const named = await accountAt(context, organiser.value);
+  const handles = named === null ? [] : await handlesSharedBy(context, user, named.accountId);
+  return (handles.find(({ type, right }) => type === 'calendar' && right === 'write')?.owner ?? user).accountId;
+}
+
+/** The rights are those of the signed-in user. ORGANIZER grants none, because a client names the owner of a shared calendar there. */
 export async function postToOutbox(request: DavRequest): Promise<Reply> {
   const { context, user } = request;
-  const { uid, range, organiser, attendees } = await request.compute(() => questionOf(request.body));
-  const view = { floatingZone: await zoneOfUser(context, user) };
+  const { uid, maskedUid, range, organiser, attendees } = await request.compute(() => questionOf(request.body));
+  const view = {
+    floatingZone: await zoneOfUser(context, user),
+    ...(maskedUid !== '' && {
+      except: { ...allTime, uid: maskedUid, organiserId: await organiserIdOf(request, organiser) },
+    }),
+  };
 
   async function* body(): AsyncGenerator<string> {
     yield documentStart('cal:schedule-response');

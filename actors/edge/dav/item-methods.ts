@@ -9,10 +9,10 @@ import { escaped, mapMembers, newProperty, serialise, withProperty } from '../..
 import { readItem } from '../../mail/calendar/item.ts';
 import { type Handle, handleOf, isInbox, setHidden } from '../../user-data/collection-access/home.ts';
 import { getItems, isMasked } from '../../user-data/collection-access/items.ts';
-import { itemChanged, notPermitted, privateItem } from '../../user-data/collections/codes.ts';
-import { collectionsOf } from '../../user-data/collections/protocol.ts';
+import { itemChanged, itemTooLarge, notPermitted, privateItem } from '../../user-data/collections/codes.ts';
+import { collectionLimits, collectionsOf } from '../../user-data/collections/protocol.ts';
 import { contentTypeOf } from './properties.ts';
-import { DavError, type DavRequest, notFound, type Reply } from './request.ts';
+import { DavError, type DavRequest, davLimits, notFound, type Reply } from './request.ts';
 import { collectionUrl, locationOf, segmentOf, targetOf } from './resources.ts';
 import { element, href } from './xml.ts';
 
@@ -138,6 +138,16 @@ async function withUid({ context }: DavRequest, { handle, name }: Slot, text: st
   );
 }
 
+function cardTooLarge(text: string): Error {
+  const { itemBytes } = collectionLimits;
+  const withoutPhoto = unfold(text).replace(/^(?:[\w-]{1,64}\.)?PHOTO[;:].*/gim, '');
+  if (Buffer.byteLength(withoutPhoto) > itemBytes) return itemTooLarge('item', itemBytes);
+
+  const problem = `The photo makes this contact larger than the limit of ${itemBytes} bytes.`;
+  const fix = `Fix: remove the photo, or use one of at most ${davLimits.photoBytes / 1_000} kB.`;
+  return new DavError(413, `${problem} ${fix}`, '<card:max-resource-size/>');
+}
+
 /** The text decides whether it is accepted. Clients label it with many media types. */
 export async function put(request: DavRequest): Promise<Reply> {
   const { context, body } = request;
@@ -147,6 +157,8 @@ export async function put(request: DavRequest): Promise<Reply> {
   const charset = /charset="?([\w-]+)/i.exec(request.header('content-type') ?? '')?.[1] ?? null;
   const sent =
     isUtf8(body) && !body.subarray(0, 2).includes(0) ? new TextDecoder().decode(body) : decodeCalendar(body, charset);
+  if (body.length > collectionLimits.itemBytes) throw cardTooLarge(sent);
+
   const text = await withUid(request, slot, sent);
   const saved = await saveItem(context, { ...(await changeAt(request, slot)), text }).catch((error: unknown) =>
     explainConflict(request, slot, text, error),

@@ -16,6 +16,8 @@ export interface Method {
   readonly run: (request: DavRequest) => Reply | Promise<Reply>;
   /** `davLimits.smallXmlBytes` by default. */
   readonly bodyBytesMax?: number;
+  /** Replaces `bodyBytesMax` within address books. */
+  readonly cardBytesMax?: number;
 }
 
 /** Returns a reply, or the responses of a Multi-Status. `reportTargets` decides which targets it gets. */
@@ -23,7 +25,7 @@ type Report = (request: DavRequest, target: never, report: Element) => Reply | P
 
 /** The value of the header DAV. */
 export const complianceClasses =
-  '1, 3, access-control, extended-mkcol, calendar-access, calendar-auto-schedule, addressbook, calendarserver-sharing';
+  '1, 3, access-control, extended-mkcol, calendar-access, calendar-auto-schedule, addressbook, calendarserver-sharing, calendarserver-principal-property-search';
 
 const reports: Readonly<Record<keyof typeof reportTargets, Report>> = {
   'cal:calendar-query': calendarQuery,
@@ -86,7 +88,7 @@ export const methods: ReadonlyMap<string, Method> = new Map<string, Method>([
   ['MKCALENDAR', { run: (request) => makeCollection(request, 'cal:mkcalendar') }],
   ['GET', { run: get }],
   ['HEAD', { run: get }],
-  ['PUT', { run: put, bodyBytesMax: collectionLimits.itemBytes }],
+  ['PUT', { run: put, bodyBytesMax: collectionLimits.itemBytes, cardBytesMax: davLimits.refusedCardBytes }],
   ['DELETE', { run: remove }],
   ['MOVE', { run: (request) => transfer(request, 'move') }],
   ['COPY', { run: (request) => transfer(request, 'copy') }],

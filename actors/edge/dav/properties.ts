@@ -11,7 +11,7 @@ import {
   type Properties,
 } from '../../user-data/collections/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
-import { type DavRequest, isThunderbird, oncePer } from './request.ts';
+import { type DavRequest, davLimits, isThunderbird, oncePer } from './request.ts';
 import {
   collectionUrl,
   homeUrl,
@@ -252,6 +252,8 @@ export const liveProperties: Readonly<Record<string, LiveProperty>> = {
   'card:supported-collation-set': onCollection('addressBook', () =>
     collations.map((name) => element('card:supported-collation', name)).join(''),
   ),
+  // Apple's Contacts shrinks photos to this size.
+  'card:max-image-size': onCollection('addressBook', () => String(davLimits.photoBytes)),
   'card:max-resource-size': onCollection('addressBook', () => String(collectionLimits.itemBytes)),
 };
 

@@ -11,6 +11,10 @@ export const davLimits = {
   xmlNameLength: 300,
   /** For any XML but that of a report. */
   smallXmlBytes: 256 * 1024,
+  /** A card that is too large is read up to this size, so that the error can name the cause. */
+  refusedCardBytes: 8 * 1024 * 1024,
+  /** In base64, such a photo leaves a fifth of a card for its other lines. */
+  photoBytes: 600_000,
   properties: 200,
   /** The elements of a filter, or of a request for parts of an item. */
   filterElements: 100,

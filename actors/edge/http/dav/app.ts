@@ -109,7 +109,10 @@ async function serve(context: RouteContext, c: DavContext, login: Login): Promis
     request: { headers: c.req.raw.headers, body: incoming.iterator({ destroyOnReturn: false }) },
     incoming,
     accountId: facts.accountId,
-    bytesMax: method.bodyBytesMax ?? davLimits.smallXmlBytes,
+    bytesMax:
+      (c.req.path.startsWith('/dav/addressbooks/') ? method.cardBytesMax : undefined) ??
+      method.bodyBytesMax ??
+      davLimits.smallXmlBytes,
     memoryFactor,
     recheck: () => requireValid(login),
   };

@@ -56,17 +56,20 @@ function davErrorOf(error: unknown, method: string, path: string): DavError {
       401,
       'The login is missing or wrong. Fix: use your full address and your password, or an app password if you have a second factor.',
     );
-  if (code === 'notPermitted') {
-    const needed = element('d:resource', `${href(path)}<d:privilege><d:write/></d:privilege>`);
-    return new DavError(403, data.text, element('d:need-privileges', needed));
-  }
+
+  const needed = element(
+    'd:need-privileges',
+    element('d:resource', `${href(path)}<d:privilege><d:write/></d:privilege>`),
+  );
+  if (code === 'notPermitted') return new DavError(403, data.text, needed);
 
   const [status, condition, forCards = condition]: Row = refusals[code] ?? [
     statusOf(data) === 422 ? 403 : statusOf(data),
   ];
   const name = path.startsWith('/dav/addressbooks/') ? forCards : condition;
   const text = code === data.code ? data.text : itemTooLarge('item', collectionLimits.itemBytes).message;
-  return new DavError(status, text, name && element(name));
+  // Without `need-privileges`, DAVx5 would stop at this item in each sync.
+  return new DavError(status, text, (name ? element(name) : '') + (code === 'organiserOnly' ? needed : ''));
 }
 
 export function errorReply(error: unknown, method: string, path: string): Reply & { readonly body: string } {

@@ -314,14 +314,14 @@ void test('cards are filtered and cut by property, group, parameter and collatio
   assert.deepEqual(linesOf(part), ['BEGIN:VCARD', 'item1.TEL;TYPE="work,voice":', 'END:VCARD']);
 });
 
-const startsOf = (lines: string): string[] =>
+const daysAndHoursOf = (lines: string): string[] =>
   occurrencesOf(calendarOf(lines), allTime).occurrences.map(({ start }) => utcText(start.wallMs).slice(6, 11));
 
 void test('an all-day series ends on the date that its UNTIL means, however a program writes it', () => {
   const untils = ['20310305T230000Z', '20310305T110000Z', '20310305T183000Z', '20310306T080000Z', '20310306T235959Z'];
   for (const until of [...untils, '20310306T000000Z', '20310306T225959Z', '20310306T230000', '20310306'])
     assert.deepEqual(
-      startsOf(`DTSTART;VALUE=DATE:20310305 RRULE:FREQ=DAILY;UNTIL=${until}`),
+      daysAndHoursOf(`DTSTART;VALUE=DATE:20310305 RRULE:FREQ=DAILY;UNTIL=${until}`),
       ['05T00', '06T00'],
       until,
     );
@@ -330,18 +330,18 @@ void test('an all-day series ends on the date that its UNTIL means, however a pr
 void test('an occurrence that is named by the midnight of its date is found, unless one starts then', () => {
   const moved = (id: string): string => `${next} RECURRENCE-ID${id} DTSTART;${berlin}:20270327T150000`;
   for (const id of [`;${berlin}:20270327T000000`, ':20270327T000000Z', ':20270326T230000Z']) {
-    assert.deepEqual(startsOf(`${daily} EXDATE${id}`), ['26T10', '28T10', '29T10'], id);
-    assert.deepEqual(startsOf(`${daily} ${moved(id)}`), ['26T10', '27T15', '28T10', '29T10'], id);
+    assert.deepEqual(daysAndHoursOf(`${daily} EXDATE${id}`), ['26T10', '28T10', '29T10'], id);
+    assert.deepEqual(daysAndHoursOf(`${daily} ${moved(id)}`), ['26T10', '27T15', '28T10', '29T10'], id);
   }
 
   const midnight = `;${berlin}:20270327T000000`;
-  assert.deepEqual(startsOf(`${daily} RDATE${midnight} EXDATE${midnight}`), ['26T10', '27T10', '28T10', '29T10']);
-  assert.deepEqual(startsOf(`${daily};BYHOUR=0,10 EXDATE${midnight}`), ['26T10', '27T10', '28T00']);
+  assert.deepEqual(daysAndHoursOf(`${daily} RDATE${midnight} EXDATE${midnight}`), ['26T10', '27T10', '28T10', '29T10']);
+  assert.deepEqual(daysAndHoursOf(`${daily};BYHOUR=0,10 EXDATE${midnight}`), ['26T10', '27T10', '28T00']);
   const evening = 'DTSTART;TZID=America/New_York:20270105T190000 RRULE:FREQ=DAILY;COUNT=3';
-  assert.deepEqual(startsOf(`${evening} EXDATE:20270107T000000Z`), ['05T19', '07T19']);
+  assert.deepEqual(daysAndHoursOf(`${evening} EXDATE:20270107T000000Z`), ['05T19', '07T19']);
 
   const days = 'DTSTART;VALUE=DATE:20310305 RRULE:FREQ=DAILY;COUNT=3 EXDATE:20310305T230000Z';
-  assert.deepEqual(startsOf(`${days} X-MICROSOFT-CDO-ALLDAYEVENT:TRUE`), ['05T00', '07T00']);
+  assert.deepEqual(daysAndHoursOf(`${days} X-MICROSOFT-CDO-ALLDAYEVENT:TRUE`), ['05T00', '07T00']);
 });
 
 void test('a changed occurrence without a title has that of its series', () => {
