@@ -88,6 +88,7 @@ export const calendar: Pages = {
       sections: 'Abschnitte',
       details: 'Details',
       calendar: 'Kalender',
+      privateForOwner: 'Nach dem Speichern sehen auch Sie nur die Zeit und können den Termin nicht mehr ändern.',
       privateHint: 'Andere mit Zugriff auf den Kalender sehen nur die Zeit.',
       guestOnly: 'Die übrigen Angaben kann nur der Organisator ändern.',
       save: 'Speichern',
@@ -136,6 +137,12 @@ export const calendar: Pages = {
       count: 'Anzahl der Termine',
       skips: 'Monate ohne diesen Tag werden übersprungen.',
       endsEarly: 'Die Wiederholung endet vor Beginn des Termins. Wählen Sie ein späteres letztes Datum.',
+    },
+    defaultReminders: {
+      title: 'Standarderinnerungen',
+      hint: (title) => `Neue Termine und Einladungen in „${title}“ erhalten diese Erinnerungen.`,
+      timed: 'Termine mit Uhrzeit',
+      allDay: 'Ganztägige Termine',
     },
     reminders: {
       add: 'Erinnerung hinzufügen',

@@ -69,6 +69,7 @@ export const calendar: Pages = {
       sections: 'Secciones',
       details: 'Detalles',
       calendar: 'Calendario',
+      privateForOwner: 'Después de guardar, tú también verás solo el horario y ya no podrás cambiarlo.',
       privateHint: 'Quienes comparten el calendario solo ven el horario.',
       guestOnly: 'Solo el organizador puede cambiar el resto de este evento.',
       save: 'Guardar',
@@ -132,6 +133,12 @@ export const calendar: Pages = {
       count: 'Número de eventos',
       skips: 'Se omiten los meses que no tienen ese día.',
       endsEarly: 'La repetición termina antes de que empiece el evento. Elige una última fecha posterior.',
+    },
+    defaultReminders: {
+      title: 'Recordatorios predeterminados',
+      hint: (title) => `Los eventos nuevos y las invitaciones de «${title}» empiezan con estos recordatorios.`,
+      timed: 'Eventos con hora',
+      allDay: 'Eventos de todo el día',
     },
     reminders: {
       add: 'Agregar recordatorio',

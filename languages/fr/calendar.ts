@@ -86,6 +86,7 @@ export const calendar: Pages = {
       sections: 'Sections',
       details: 'Détails',
       calendar: 'Agenda',
+      privateForOwner: 'Après l’enregistrement, vous ne verrez plus que l’horaire et ne pourrez plus le modifier.',
       privateHint: 'Les personnes ayant accès à l’agenda ne voient que l’horaire.',
       guestOnly: 'Seul l’organisateur peut modifier le reste de cet événement.',
       save: 'Enregistrer',
@@ -134,6 +135,12 @@ export const calendar: Pages = {
       count: 'Nombre d’événements',
       skips: 'Les mois sans ce jour sont ignorés.',
       endsEarly: 'La récurrence se termine avant le début de l’événement. Choisissez une dernière date plus tardive.',
+    },
+    defaultReminders: {
+      title: 'Rappels par défaut',
+      hint: (title) => `Les nouveaux événements et les invitations de «\u00a0${title}\u00a0» reçoivent ces rappels.`,
+      timed: 'Événements avec horaire',
+      allDay: 'Événements sur la journée',
     },
     reminders: {
       add: 'Ajouter un rappel',

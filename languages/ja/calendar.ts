@@ -68,6 +68,7 @@ export const calendar: Pages = {
       sections: 'セクション',
       details: '詳細',
       calendar: 'カレンダー',
+      privateForOwner: '保存すると、あなたにも日時のみ表示され、変更できなくなります。',
       privateHint: 'カレンダーの共有相手には日時のみ表示されます。',
       guestOnly: 'その他の項目を変更できるのは主催者のみです。',
       save: '保存',
@@ -110,6 +111,12 @@ export const calendar: Pages = {
       count: '回数',
       skips: '該当する日がない月はスキップされます。',
       endsEarly: '繰り返しの終了が予定の開始より前です。最終日を遅くしてください。',
+    },
+    defaultReminders: {
+      title: '既定のリマインダー',
+      hint: (title) => `「${title}」の新しい予定と招待には、このリマインダーが設定されます。`,
+      timed: '時刻のある予定',
+      allDay: '終日の予定',
     },
     reminders: {
       add: 'リマインダーを追加',

@@ -69,6 +69,7 @@ export const calendar: Pages = {
       sections: 'Seções',
       details: 'Detalhes',
       calendar: 'Calendário',
+      privateForOwner: 'Depois de salvar, você também verá só o horário e não poderá mais alterá-lo.',
       privateHint: 'Quem compartilha o calendário só vê o horário.',
       guestOnly: 'Só o organizador pode alterar o restante deste evento.',
       save: 'Salvar',
@@ -132,6 +133,12 @@ export const calendar: Pages = {
       count: 'Número de eventos',
       skips: 'Os meses sem esse dia são ignorados.',
       endsEarly: 'A repetição termina antes de o evento começar. Escolha uma data final posterior.',
+    },
+    defaultReminders: {
+      title: 'Lembretes padrão',
+      hint: (title) => `Novos eventos e convites em “${title}” começam com estes lembretes.`,
+      timed: 'Eventos com horário',
+      allDay: 'Eventos de dia inteiro',
     },
     reminders: {
       add: 'Adicionar lembrete',

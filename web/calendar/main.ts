@@ -11,6 +11,7 @@ import { attempt, IconButton } from '../mail/controls.ts';
 import { create, createFromMessage, eventHost, openLinked } from './actions.ts';
 import { Agenda } from './agenda.ts';
 import { rangeOf } from './days.ts';
+import { DefaultRemindersDialog } from './default-reminders.ts';
 import { resumeDraft } from './event/open.ts';
 import { Grid } from './grid.ts';
 import { useCalendarKeys } from './keys.ts';
@@ -19,6 +20,7 @@ import { startReminders } from './reminders.ts';
 import { currentRoute, go, linkedEvent, rememberView, type Route } from './routes.ts';
 import { type Query, store, useEvents } from './store.ts';
 import { headingOf, Toolbar } from './toolbar.ts';
+import { eventWords } from './words/event.ts';
 import { pageWords as words } from './words/page.ts';
 
 function CalendarPage(): VNode<any> {
@@ -43,9 +45,10 @@ function CalendarPage(): VNode<any> {
   }, [isReady, JSON.stringify(linked)]);
 
   const shown = rangeOf(view === 'week' ? 'week' : 'day', day);
+  const ownDialog = { label: eventWords.defaultReminders.title, icon: 'bell', view: DefaultRemindersDialog } as const;
   const side = [
     h(MonthPicker, { day, shown, onPick: (picked) => go({ day: picked }) }),
-    isReady && h(CollectionList, { type: 'calendar', collections: calendars, onChange: store.refresh }),
+    isReady && h(CollectionList, { type: 'calendar', collections: calendars, onChange: store.refresh, ownDialog }),
   ];
   return h(
     Page,

@@ -127,7 +127,7 @@ function Row(props: RowProps): VNode<any> {
 }
 
 function menuOf(props: RowProps): MenuItems {
-  const { type, collection, collections, onChange } = props;
+  const { type, collection, collections, onChange, ownDialog } = props;
   const text = words.list;
 
   const showOnly = async (): Promise<void> => {
@@ -152,6 +152,8 @@ function menuOf(props: RowProps): MenuItems {
     { label: text.showOnly, icon: 'filter', run: showOnly },
     { label: type === 'calendar' ? text.edit : text.rename, icon: 'compose', run: opener(props, dialogs.edit) },
     isSubscribed && { label: words.feed.details, icon: 'link', run: opener(props, dialogs.subscription) },
+    isOwn(collection) &&
+      ownDialog && { label: ownDialog.label, icon: ownDialog.icon, run: opener(props, async () => ownDialog.view) },
     isOwn(collection) && { label: text.share, icon: 'users', run: opener(props, dialogs.share) },
     { label: text.export, icon: 'download', run: opener(props, dialogs.export) },
     isOwn(collection) &&

@@ -1,11 +1,12 @@
 /** The requests and controls that the dialogs of the sidebar share. */
-import { type ComponentType, h, type VNode } from 'preact';
+import { type ComponentType, type FunctionComponent, h, type VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { CollectionInfo } from '../../actors/edge/jmap/calendar/shapes.ts';
 import type { CollectionMethods, ResultOf } from '../../actors/edge/jmap/collections/shapes.ts';
 import { Button } from '../common/button.ts';
 import { showDialog } from '../common/dialog.ts';
 import { call } from '../frame/account.ts';
+import type { MailIconName } from '../mail/icons.ts';
 import { words } from './words.ts';
 
 export interface ListProps {
@@ -14,6 +15,12 @@ export interface ListProps {
   readonly collections: readonly CollectionInfo[];
   /** Reads the collections and their items again. */
   readonly onChange: () => unknown;
+  /** A further dialog of the page, in the menu of each collection that the user owns. */
+  readonly ownDialog?: {
+    readonly label: string;
+    readonly icon: MailIconName;
+    readonly view: FunctionComponent<CollectionDialogProps>;
+  };
 }
 
 export interface Closable {

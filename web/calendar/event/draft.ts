@@ -1,5 +1,5 @@
 /** The state of the editor. The tab's storage holds it until it is saved or discarded, so it survives a reload and a new sign-in. */
-import type { EventDetails, EventFields, Guest } from '../../../actors/edge/jmap/calendar/shapes.ts';
+import type { CollectionInfo, EventDetails, EventFields, Guest } from '../../../actors/edge/jmap/calendar/shapes.ts';
 import { addressKey, isValidAddress, parseAddresses } from '../../mail/write/addresses.ts';
 import { eventWords as words } from '../words/event.ts';
 import { isBackwards, nextHour, withWallTimes } from './times.ts';
@@ -51,6 +51,22 @@ export function draftOf(collectionId: string, given: Partial<EventFields>, event
   const time = withWallTimes(given.time ?? nextHour());
   const fields = { ...blank, ...changedFields(given, {}), time };
   return { event, uid: crypto.randomUUID(), collectionId, base: fields, fields, typed: '', mayExist: false };
+}
+
+export function defaultRemindersFor(
+  { collectionId, fields }: Pick<Draft, 'collectionId' | 'fields'>,
+  calendars: readonly CollectionInfo[],
+): EventFields['reminders'] {
+  const defaults = calendars.find(({ id }) => id === collectionId)?.defaultReminders;
+  return defaults?.[fields.time.isAllDay ? 'allDay' : 'timed'] ?? [];
+}
+
+/** Until the user changes them, the reminders of a new event follow its calendar and its kind of time. */
+export function followingDefaults(before: Draft, after: Draft, calendars: readonly CollectionInfo[]): Draft {
+  const former = defaultRemindersFor(before, calendars);
+  const reminders = defaultRemindersFor(after, calendars);
+  const follows = after.event === null && isSame(before.fields.reminders, former) && !isSame(former, reminders);
+  return follows ? { ...after, fields: { ...after.fields, reminders } } : after;
 }
 
 /** Returns the fields for a new event. The copy of an invitation has no guests, so that it does not invite them a second time. */

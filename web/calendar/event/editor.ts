@@ -22,6 +22,7 @@ import {
   copyOf,
   type Draft,
   type FieldsProps,
+  followingDefaults,
   isChanged,
   isSame,
   keepDraft,
@@ -53,12 +54,12 @@ interface Editing extends FieldsProps {
   readonly update: (changed: Partial<Draft>) => void;
 }
 
-function useDraft(initial: Draft): Editing {
+function useDraft(initial: Draft, calendars: readonly CollectionInfo[]): Editing {
   const [draft, setDraft] = useState(initial);
   const latest = useRef(initial);
 
   const update = (changed: Partial<Draft>): void => {
-    latest.current = { ...latest.current, ...changed };
+    latest.current = followingDefaults(latest.current, { ...latest.current, ...changed }, calendars);
     keepDraft(account.id, latest.current);
     setDraft(latest.current);
   };
@@ -141,6 +142,7 @@ async function save({ latest, update }: Editing, close: Props['close']): Promise
 function personalFields(editing: Editing, calendars: readonly CollectionInfo[]): VNode<any>[] {
   const { draft, fields, change, update } = editing;
   const offered = calendars.filter(({ id, mayWrite }) => mayWrite || id === draft.collectionId);
+  const isMaskedAfter = calendars.some(({ id, masksPrivate }) => id === draft.collectionId && masksPrivate);
   return [
     h(ReminderFields, editing),
     h(SelectField, {
@@ -155,7 +157,7 @@ function personalFields(editing: Editing, calendars: readonly CollectionInfo[]):
       h(CheckField, { label: words.fields.isBusy, value: fields.isBusy, onChange: (isBusy) => change({ isBusy }) }),
       h(CheckField, {
         label: words.fields.isPrivate,
-        hint: fields.isPrivate && words.editor.privateHint,
+        hint: fields.isPrivate && (isMaskedAfter ? words.editor.privateForOwner : words.editor.privateHint),
         value: fields.isPrivate,
         onChange: (isPrivate) => change({ isPrivate }),
       }),
@@ -164,7 +166,7 @@ function personalFields(editing: Editing, calendars: readonly CollectionInfo[]):
 }
 
 export function Editor({ initial, calendars, close }: Props): VNode<any> {
-  const editing = useDraft(initial);
+  const editing = useDraft(initial, calendars);
   const { draft, fields, latest, update, change } = editing;
   const body = useRef<HTMLDivElement>(null);
   const onClose = useClosing(body, editing, close);

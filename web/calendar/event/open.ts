@@ -15,7 +15,7 @@ import { account } from '../../frame/account.ts';
 import { backOff } from '../../mail/data/jmap.ts';
 import { eventWords as words } from '../words/event.ts';
 import { type Chosen, Details } from './details.ts';
-import { copyOf, type Draft, draftOf, keptDraft } from './draft.ts';
+import { copyOf, defaultRemindersFor, type Draft, draftOf, keptDraft } from './draft.ts';
 import { Editor, type Saved } from './editor.ts';
 import { FreeDatesButton } from './free-dates.ts';
 import { isRefused } from './people.ts';
@@ -101,7 +101,9 @@ async function openEditor(host: EventHost, initial: Draft): Promise<void> {
 export function createEvent(host: EventHost, fields: Partial<EventFields>, collectionId = 'default'): Promise<void> {
   const usable = host.calendars.filter(({ mayWrite, isShown }) => mayWrite && isShown);
   const calendar = usable.find(({ id }) => id === collectionId) ?? usable.find(({ source }) => source === 'own');
-  return openEditor(host, draftOf(calendar?.id ?? 'default', fields));
+  const draft = draftOf(calendar?.id ?? 'default', fields);
+  const reminders = fields.reminders ?? defaultRemindersFor(draft, host.calendars);
+  return openEditor(host, draftOf(draft.collectionId, { ...draft.fields, reminders }));
 }
 
 export async function editEvent(host: EventHost, { ref }: EventOccurrence): Promise<void> {

@@ -260,7 +260,13 @@ const leadsFor = (isAllDay: boolean): { usual: number; all: number[] } =>
         all: [0, 1, 5, 10, 15, 20, 30, 45, 60, 90, 120, 180, 360, 720, 1_440, 2_880, 4_320, 10_080, 20_160],
       };
 
-export function ReminderFields({ fields: { reminders, time }, change }: FieldsProps): VNode<any> {
+interface ReminderProps {
+  readonly fields: { readonly reminders: readonly Reminder[]; readonly time: { readonly isAllDay: boolean } };
+  readonly change: (changed: { readonly reminders: readonly Reminder[] }) => void;
+  readonly legend?: string;
+}
+
+export function ReminderFields({ fields: { reminders, time }, change, legend }: ReminderProps): VNode<any> {
   const leads = leadsFor(time.isAllDay);
   const group = useRef<HTMLFieldSetElement>(null);
 
@@ -300,7 +306,7 @@ export function ReminderFields({ fields: { reminders, time }, change }: FieldsPr
   return h(
     'fieldset',
     { ref: group, class: 'event-group', tabIndex: -1 },
-    h('legend', null, words.fields.reminders),
+    h('legend', null, legend ?? words.fields.reminders),
     reminders.map(row),
     reminders.length < remindersMax && h(Button, { isSmall: true, onClick: add }, words.reminders.add),
     reminders.some(({ by }) => by === 'notification') && h(NotificationSwitch, null),

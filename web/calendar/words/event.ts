@@ -69,6 +69,7 @@ export const eventWords = translated('calendarEvent', {
     sections: 'Sections',
     details: 'Details',
     calendar: 'Calendar',
+    privateForOwner: 'After you save, you too will see only the time. Only the owner can change it then.',
     privateHint: 'People who share the calendar see only the time.',
     guestOnly: 'Only the organiser can change the rest of this event.',
     save: 'Save',
@@ -133,6 +134,12 @@ export const eventWords = translated('calendarEvent', {
     count: 'Number of events',
     skips: 'Months without that day are skipped.',
     endsEarly: 'The repetition ends before the event starts. Choose a later last date.',
+  },
+  defaultReminders: {
+    title: 'Default reminders',
+    hint: (title: string) => `New events and invitations in “${title}” start with these reminders.`,
+    timed: 'Events with a time',
+    allDay: 'All-day events',
   },
   reminders: {
     add: 'Add a reminder',

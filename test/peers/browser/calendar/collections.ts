@@ -60,6 +60,9 @@ async function createAndShare({ page, tab, address }: User, world: World): Promi
   await submit(page, 'Share', { 'Person or group': colleague.address });
   await page.getByLabel('Access of Rosa Marín').selectOption('write');
   await shows(page, 'Saved.');
+  for (const name of ['Gets my meeting mail', 'Sees private events']) await page.getByLabel(name).check();
+  await shows(page, 'Saved.');
+  match(JSON.stringify(await world.node.admin('calendar-list', { address })), /"getsMail":true,"seesPrivate":true/);
   const listed = await world.node.admin<{ name: string; level: string }[]>('calendar-list', {
     address: colleague.address,
   });
@@ -70,6 +73,40 @@ async function createAndShare({ page, tab, address }: User, world: World): Promi
   match(await (await fetch(world.origin + pathname)).text(), /Training/);
   await checkView(tab, 'collections-share');
   await submit(page, 'Done');
+}
+
+async function setDefaultReminders({ page, tab }: User): Promise<void> {
+  await choose(page, 'Options for Calendar', 'Default reminders');
+  for (const name of ['Events with a time', 'All-day events'])
+    await page.getByRole('group', { name }).getByRole('button', { name: 'Add a reminder' }).click();
+  await checkView(tab, 'collections-reminders');
+  const reloaded = page.waitForResponse(async (each) => (await each.text()).includes('"minutesBefore":900'));
+  await submit(page, 'Save');
+  await reloaded;
+
+  await button(page, 'New event').first().click();
+  const lead = page.getByLabel('Time of reminder 1');
+  equal(await lead.inputValue(), '10');
+  await page.getByLabel('All day').check();
+  equal(await lead.inputValue(), '900');
+  await page.getByLabel('Title').fill('Fair');
+  await submit(page, 'Save');
+  match(await exported(page, 'Calendar'), /TRIGGER:-PT900M/);
+}
+
+async function showBirthdays({ page, tab }: User, { origin }: World): Promise<void> {
+  await page.goto(`${origin}/contacts`);
+  await choose(page, 'Manage address books', 'Import contacts');
+  await chooseFile(page, 'ida.vcf', card('ida', 'Ida Berg').replace('END:', `BDAY:1980${day.slice(4)}\r\nEND:`));
+  await submit(page, 'Import');
+  await submit(page, 'Done');
+
+  await page.goto(`${origin}/calendar/week/${day}`);
+  await choose(page, 'Add another calendar', 'Birthdays of my contacts');
+  await shows(page.getByRole('main'), 'Ida Berg (1980)');
+  await checkView(tab, 'collections-birthdays');
+  await choose(page, 'Options for Birthdays', 'Turn off');
+  await counts(box(page, 'Birthdays'), 0);
 }
 
 async function deleteAndRecover({ page, tab }: User): Promise<void> {
@@ -146,6 +183,8 @@ export async function run(t: TestContext, world: World): Promise<void> {
   await t.test('create, import and share', () => createAndShare(user, world));
   if (!isLongRun) return;
 
+  await t.test('default reminders', () => setDefaultReminders(user));
+  await t.test('birthdays', () => showBirthdays(user, world));
   await t.test('delete and recover', () => deleteAndRecover(user));
   await t.test('set up a phone', () => setUpPhone(user, world));
   await t.test('rooms and subscriptions', () => addOthers(user, world));
