@@ -9,7 +9,7 @@ import type { Phrases } from '../../base/notice-language.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { serialise } from '../../mail/calendar/edit.ts';
 import { isPrivate } from '../../mail/calendar/privacy.ts';
-import { sharedNameOf, storedHomeOf } from '../../user-data/collection-access/home.ts';
+import { hasHidden, sharedNameOf, storedHomeOf } from '../../user-data/collection-access/home.ts';
 import { accountAt, accountById, accountOfMailbox } from '../../user-data/collection-access/people.ts';
 import type { Grant, Task } from '../../user-data/collections/protocol.ts';
 import { type NoticeText, storeInInbox } from '../routing/server-notice.ts';
@@ -77,12 +77,15 @@ export async function tellAssistants(
   notice: AssistantNotice,
 ): Promise<void> {
   const copy = await copyOf(context, owner.mailboxId, notice.uid);
+  const collection = copy?.collection ?? { type: 'calendar', name: notice.calendarName };
   const isSecret = notice.isPrivate || copy?.item.facts.isPrivate === true;
 
-  for (const grant of await grantsFor(context, owner, copy?.collection.name ?? notice.calendarName)) {
+  for (const grant of await grantsFor(context, owner, collection.name)) {
     const assistant = await accountById(context, grant.grantee.slice('account:'.length));
     if (assistant === null || (isSecret && !grant.seesPrivate)) continue;
     if (await isOwnAddress(context, assistant, notice.message.sender)) continue;
+    // No filter or quota stops these notices, so the assistant needs a way to refuse them.
+    if (await hasHidden(context, assistant, owner, collection)) continue;
 
     const { wordsOf } = await import('./imip/wording.ts');
     const link = copy ? await linkTo(context, owner, copy, grant) : '';

@@ -301,6 +301,15 @@ export async function setProperties(
 export const setHidden = (context: Asker, user: User, handle: Handle, isHidden: boolean): Promise<void> =>
   setProperties(context, user, handle, { [hidden]: String(isHidden) });
 
+export async function hasHidden(
+  context: Asker,
+  user: User,
+  owner: Pick<User, 'accountId'>,
+  collection: CollectionName,
+): Promise<boolean> {
+  return (await storedHomeOf(context, user)).views[viewIdOf(owner, collection)]?.[hidden] === 'true';
+}
+
 /** A new share with the user ends the hiding of a collection. */
 export async function showAgain(
   context: Asker,
@@ -308,8 +317,9 @@ export async function showAgain(
   owner: Pick<User, 'accountId'>,
   collection: CollectionName,
 ): Promise<void> {
+  if (!(await hasHidden(context, user, owner, collection))) return;
+
   const id = viewIdOf(owner, collection);
-  if ((await storedHomeOf(context, user)).views[id]?.[hidden] !== 'true') return;
   await context.core.ask(
     collectionsOf(user.mailboxId),
     { kind: 'setView', id, changes: { [hidden]: null } },

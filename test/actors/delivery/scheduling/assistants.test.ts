@@ -126,7 +126,7 @@ void test('a private meeting and its mail reach an assistant only with the right
   assert.deepEqual(await invite('04T13'), []);
 });
 
-void test('a waiting notice does not outlast the share', async () => {
+void test('a notice comes once, and stops if the assistant hides the calendar or the share ends', async () => {
   const { ann, cy, run, newMail } = await officeWith(' --meeting-mail');
   const message = { method: 'REQUEST', sender: cy.address, text: calendar('a', [hour('04T10')]) };
   const payload = {
@@ -148,6 +148,11 @@ void test('a waiting notice does not outlast the share', async () => {
     await storeTask('repeated');
     assert.equal((await newMail()).length, count);
   }
+  await run('calendar hide bob@ ann@');
+  await storeTask('unwanted');
+  assert.deepEqual(await newMail(), []);
+
+  await run('calendar unhide bob@ ann@');
   await storeTask('late');
   await run('calendar unshare ann@ bob@');
   assert.deepEqual(await newMail(), []);
