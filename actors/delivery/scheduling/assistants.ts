@@ -76,6 +76,9 @@ export async function tellAssistants(
   id: string,
   notice: AssistantNotice,
 ): Promise<void> {
+  // A cancellation need not repeat the class, so only a stored copy shows that its meeting is not private.
+  if (notice.message.method === 'CANCEL' && !notice.isUpdate) return;
+
   const copy = await copyOf(context, owner.mailboxId, notice.uid);
   const collection = copy?.collection ?? { type: 'calendar', name: notice.calendarName };
   const isSecret = notice.isPrivate || copy?.item.facts.isPrivate === true;

@@ -1,6 +1,7 @@
 /** The meeting mail and the private events of an owner, as an assistant gets them. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { noticeFor, tellAssistants } from '../../../../actors/delivery/scheduling/assistants.ts';
 import { runTasks } from '../../../../actors/delivery/scheduling/run-tasks.ts';
 import { removeItem, saveItem } from '../../../../actors/delivery/scheduling/save.ts';
 import { correspondentDigest, correspondents } from '../../../../actors/inbound/correspondents/protocol.ts';
@@ -102,6 +103,10 @@ void test('an assistant is told of mail from outside, also if the calendar does 
   assert.match((await invite(far.ann, 'Known')).join(), /Invitation: Known.*answer if needed/s);
   assert.match((await invite(far.cy, 'Unknown')).join(), /Invitation: Unknown.*is not in the calendar/s);
   for (const from of [far.ann, far.cy]) assert.deepEqual(await invite(from, 'Secret', 'CLASS:PRIVATE'), []);
+
+  const message = { method: 'CANCEL', sender: far.cy.address, text: calendar('Secret', [hour('04T10')]) } as const;
+  await tellAssistants(context, ann, 'bare', noticeFor(message, undefined));
+  assert.deepEqual(await newMail(), []);
 });
 
 void test('a private meeting and its mail reach an assistant only with the right to see it', async () => {
