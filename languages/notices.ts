@@ -280,6 +280,11 @@ export const notices = {
       ...meetingSentences('replied to'),
       occurrence: (period: string): string => `Reply occurrence: ${period}`,
     },
+    proposed: {
+      label: 'New time proposed',
+      all: (name: string): string => `${name} proposes another time for this event.`,
+      one: (name: string): string => `${name} proposes another time for one occurrence of this event.`,
+    },
   },
 
   assistant: {

@@ -37,6 +37,7 @@ export const calendar: Pages = {
       isPrivate: 'خاص',
       isBusy: 'إظهاري مشغولًا',
       repetition: 'التكرار',
+      attachments: 'المرفقات',
     },
     details: {
       edit: 'تعديل',
@@ -50,6 +51,7 @@ export const calendar: Pages = {
       going: 'هل ستحضر؟',
       goingFor: (name) => `هل تؤكد حضور ${name}؟`,
       answers: { accepted: 'نعم', tentative: 'ربما', declined: 'لا' },
+      invite: 'إرسال الدعوة',
     },
     guests: {
       add: 'إضافة ضيوف',
@@ -62,6 +64,8 @@ export const calendar: Pages = {
       makeOptional: (name) => `جعل حضور ${name} اختياريًا`,
       unreachable: 'لم يتم التسليم',
       answers: { accepted: 'تم القبول', tentative: 'ربما', declined: 'تم الرفض', none: 'لا رد' },
+      untold: 'لم يتم إشعاره',
+      held: 'معلّق للمراجعة',
     },
     rooms: {
       add: 'إضافة قاعة',
@@ -89,7 +93,6 @@ export const calendar: Pages = {
       privateHint: 'لا يرى المشاركون في التقويم إلا الوقت.',
       guestOnly: 'يمكن للمنظّم وحده تغيير بقية هذا الحدث.',
       save: 'حفظ',
-      notifies: 'سيتم إشعار الضيوف.',
       deletedElsewhere: 'حُذف هذا الحدث أو نُقل من مكان آخر. احفظ مجددًا للاحتفاظ بنسختك في حدث جديد.',
       discard: { title: 'تجاهل تغييراتك؟', text: 'لم يتم حفظها.', submitLabel: 'تجاهل', cancelLabel: 'متابعة التعديل' },
     },
@@ -129,6 +132,7 @@ export const calendar: Pages = {
       count: 'عدد المرات',
       skips: 'يتم تخطي الأشهر التي ليس فيها هذا اليوم.',
       endsEarly: 'ينتهي التكرار قبل بدء الحدث. اختر تاريخًا لاحقًا لانتهائه.',
+      differs: 'قد يرى الضيوف الذين يستخدمون Outlook تواريخ أخرى.',
     },
     defaultReminders: {
       title: 'التذكيرات الافتراضية',
@@ -179,10 +183,10 @@ export const calendar: Pages = {
       undone: 'تم التراجع.',
       cancelMeeting: {
         title: 'إلغاء هذا الاجتماع؟',
-        text: 'سيتم إشعار ضيوفه.',
         submitLabel: 'حذف',
         cancelLabel: 'إبقاء',
       },
+      leaveMeeting: 'إزالة هذا الاجتماع من تقويمك؟',
     },
     findTime: {
       title: 'إيجاد وقت',
@@ -195,6 +199,24 @@ export const calendar: Pages = {
       unknown: (names) => `أوقات انشغال ${names} غير معروفة.`,
       none: 'لم يُعثر على وقت مشترك ضمن ساعات العمل في الأسبوعين القادمين.',
       oneDate: 'يقتصر التحقق على هذا الموعد من السلسلة.',
+    },
+    notice: {
+      guests: 'إشعار الضيوف',
+      organiser: 'إبلاغ المنظّم باعتذاري',
+    },
+    attachments: {
+      addFile: 'إرفاق ملف',
+      addLink: 'إرفاق رابط',
+      add: 'إرفاق',
+      url: 'عنوان الويب',
+      name: 'الاسم (اختياري)',
+      unnamed: 'مرفق',
+      elsewhere: 'غير محفوظ مع الحدث. ابحث عنه في الدعوة.',
+      notWeb: 'أدخل عنوان ويب من نوع https أو http لا يتضمن اسم مستخدم.',
+      tooLarge: (name, limit) =>
+        `لا يتسع الحدث للملف «${name}». الحد الأقصى لمجموع ملفاته ${limit}. أرفق رابطًا بدلًا منه.`,
+      empty: (name) => `الملف «${name}» فارغ. اختر ملفًا آخر.`,
+      notInSeries: 'لا يمكن إرفاق ملف بسلسلة كاملة. أرفق رابطًا، أو أضف الملف لاحقًا إلى حدث واحد.',
     },
   },
 

@@ -201,6 +201,11 @@ export const notices: Translation<NoticeWords> = {
     declined: meeting('تم الرفض', 'اعتذار عن عدم حضور', 'موعد مرفوض'),
     undecided: meeting('لم يُحسم', 'رد بعدم اتخاذ قرار بعد بشأن', 'موعد لم يُحسم'),
     replied: meeting('رد', 'رد على', 'موعد تم الرد عليه'),
+    proposed: {
+      label: 'اقتراح وقت جديد',
+      all: (name) => `وصلك من ${name} اقتراح وقت آخر لهذا الحدث.`,
+      one: (name) => `وصلك من ${name} اقتراح وقت آخر لموعد واحد من هذا الحدث.`,
+    },
   },
   assistant: {
     subject: (owner, subject) => `إلى ${owner}: ${subject}`,

@@ -31,6 +31,7 @@ export const calendar: Pages = {
       isPrivate: 'Privat',
       isBusy: 'Mich als beschäftigt anzeigen',
       repetition: 'Wiederholung',
+      attachments: 'Anhänge',
     },
     details: {
       edit: 'Bearbeiten',
@@ -44,6 +45,7 @@ export const calendar: Pages = {
       going: 'Teilnehmen?',
       goingFor: (name) => `Nimmt ${name} teil?`,
       answers: { accepted: 'Ja', tentative: 'Vielleicht', declined: 'Nein' },
+      invite: 'Einladung senden',
     },
     guests: {
       add: 'Gäste hinzufügen',
@@ -57,6 +59,8 @@ export const calendar: Pages = {
       makeOptional: (name) => `${name} als optional festlegen`,
       unreachable: 'Nicht zugestellt',
       answers: { accepted: 'Zugesagt', tentative: 'Vielleicht', declined: 'Abgelehnt', none: 'Keine Antwort' },
+      untold: 'Nicht benachrichtigt',
+      held: 'Wird geprüft',
     },
     rooms: {
       add: 'Raum hinzufügen',
@@ -92,7 +96,6 @@ export const calendar: Pages = {
       privateHint: 'Andere mit Zugriff auf den Kalender sehen nur die Zeit.',
       guestOnly: 'Die übrigen Angaben kann nur der Organisator ändern.',
       save: 'Speichern',
-      notifies: 'Gäste werden benachrichtigt.',
       deletedElsewhere:
         'Dieser Termin wurde anderswo gelöscht oder verschoben. Speichern Sie erneut, um Ihre Version als neuen Termin zu behalten.',
       discard: {
@@ -137,6 +140,7 @@ export const calendar: Pages = {
       count: 'Anzahl der Termine',
       skips: 'Monate ohne diesen Tag werden übersprungen.',
       endsEarly: 'Die Wiederholung endet vor Beginn des Termins. Wählen Sie ein späteres letztes Datum.',
+      differs: 'Gäste mit Outlook sehen eventuell andere Termine.',
     },
     defaultReminders: {
       title: 'Standarderinnerungen',
@@ -177,10 +181,10 @@ export const calendar: Pages = {
       undone: 'Rückgängig gemacht.',
       cancelMeeting: {
         title: 'Diese Besprechung absagen?',
-        text: 'Die Gäste werden benachrichtigt.',
         submitLabel: 'Löschen',
         cancelLabel: 'Behalten',
       },
+      leaveMeeting: 'Diese Besprechung aus Ihrem Kalender entfernen?',
     },
     findTime: {
       title: 'Zeit finden',
@@ -199,6 +203,25 @@ export const calendar: Pages = {
       unknown: (names) => `Die Verfügbarkeit von ${names} ist nicht bekannt.`,
       none: 'Für die nächsten zwei Wochen wurde kein gemeinsamer Termin in der Arbeitszeit gefunden.',
       oneDate: 'Nur dieser Termin der Serie wird geprüft.',
+    },
+    notice: {
+      guests: 'Gäste benachrichtigen',
+      organiser: 'Dem Organisator absagen',
+    },
+    attachments: {
+      addFile: 'Datei anhängen',
+      addLink: 'Link anhängen',
+      add: 'Anhängen',
+      url: 'Webadresse',
+      name: 'Name (optional)',
+      unnamed: 'Anhang',
+      elsewhere: 'Nicht im Termin gespeichert. Sehen Sie in der Einladung nach.',
+      notWeb: 'Geben Sie eine Adresse ohne Benutzernamen ein, die mit https:// oder http:// beginnt.',
+      tooLarge: (name, limit) =>
+        `„${name}“ ist zu groß. Die Dateien eines Termins dürfen zusammen ${limit} haben. Hängen Sie stattdessen einen Link an.`,
+      empty: (name) => `„${name}“ ist leer. Wählen Sie eine andere Datei.`,
+      notInSeries:
+        'Eine Datei lässt sich nicht an eine ganze Serie anhängen. Hängen Sie einen Link an oder fügen Sie die Datei später einem einzelnen Termin hinzu.',
     },
   },
 

@@ -240,6 +240,11 @@ export const notices: Translation<NoticeWords> = {
     declined: { label: 'Abgelehnt', ...meetingSentences('abgelehnt') },
     undecided: { label: 'Noch offen', ...meetingSentences('bisher weder zugesagt noch abgelehnt') },
     replied: { label: 'Antwort', ...meetingSentences('beantwortet') },
+    proposed: {
+      label: 'Neue Zeit vorgeschlagen',
+      all: (name) => `${name} schlägt für diesen Termin eine andere Zeit vor.`,
+      one: (name) => `${name} schlägt für einen Termin dieser Serie eine andere Zeit vor.`,
+    },
   },
 
   assistant: {

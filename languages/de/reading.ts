@@ -62,6 +62,53 @@ export const reading: Pages = {
       all: 'Alle anzeigen',
       doubtful: 'Die Nachricht stammt möglicherweise nicht von dieser Person.',
     },
+    told: {
+      notified: (people) => `Eine Nachricht geht an ${people}.`,
+      untold: (people) => `Keine Nachricht geht an ${people}.`,
+      failed: (people) => `Die Nachricht an ${people} wurde abgelehnt.`,
+      held: (people) => `Die Nachricht an ${people} wird zur Prüfung zurückgehalten.`,
+    },
+    propose: {
+      title: 'Zeit vorschlagen',
+      explanation: (name) =>
+        `${name} entscheidet, ob die Besprechung verschoben wird. Ihre Antwort bleibt unverändert.`,
+      oneDate: 'Der Vorschlag gilt nur für diesen Termin der Serie.',
+      start: 'Beginn',
+      end: 'Ende',
+      note: 'Notiz (optional)',
+      send: 'Vorschlag senden',
+      unchanged: 'Die Besprechung hat bereits diese Zeit. Wählen Sie eine andere.',
+      sent: (name) => `Vorschlag an ${name} gesendet.`,
+    },
+    offers: {
+      take: 'Diese Zeit übernehmen',
+      moved: 'Besprechung verschoben.',
+      proposals: {
+        taken: 'Die Besprechung hat jetzt diese Zeit.',
+        outdated: 'Dieser Vorschlag ist veraltet. Die Besprechung wurde seitdem geändert, oder die Zeit ist vorbei.',
+        notFromGuest: 'Der Absender dieses Vorschlags ist kein Gast der Besprechung.',
+      },
+      notRecorded: (person) => `Ihr Kalender zeigt diese Antwort für ${person} nicht an.`,
+      notListed: (person) => `${person} steht nicht auf der Gästeliste.`,
+      answerOf: 'Wessen Antwort ist das?',
+      newGuest: 'Ein neuer Gast',
+      addGuest: 'Als Gast hinzufügen',
+      added: 'Gast hinzugefügt.',
+      record: 'Antwort eintragen',
+      recorded: 'Antwort eingetragen.',
+      remove: 'Aus Kalender entfernen',
+      removed: 'Aus Ihrem Kalender entfernt.',
+      undo: 'Rückgängig',
+      undone: 'Rückgängig gemacht.',
+      otherTime: 'Ihr Kalender enthält diesen Termin zu einer anderen Zeit. Eine Antwort verschiebt ihn.',
+      otherOrganiser: (person) => `Ihr Kalender enthält diesen Termin von einem anderen Organisator: ${person}.`,
+      takeOver: {
+        title: 'Neuen Organisator übernehmen?',
+        text: (former, next) =>
+          `Diese Einladung ersetzt den Termin von ${former}. Danach kann nur noch ${next} ihn ändern.`,
+        submitLabel: 'Ersetzen und antworten',
+      },
+    },
   },
 
   mailFiles: {

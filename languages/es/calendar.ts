@@ -20,6 +20,7 @@ export const calendar: Pages = {
       isPrivate: 'Privado',
       isBusy: 'Mostrarme como ocupado',
       repetition: 'Repetir',
+      attachments: 'Adjuntos',
     },
     details: {
       edit: 'Editar',
@@ -33,6 +34,7 @@ export const calendar: Pages = {
       going: '¿Asistirás?',
       goingFor: (name) => `¿Asistirá ${name}?`,
       answers: { accepted: 'Sí', tentative: 'Quizá', declined: 'No' },
+      invite: 'Enviar invitación',
     },
     guests: {
       add: 'Agregar invitados',
@@ -45,6 +47,8 @@ export const calendar: Pages = {
       makeOptional: (name) => `Marcar a ${name} como opcional`,
       unreachable: 'No entregado',
       answers: { accepted: 'Aceptó', tentative: 'Quizá', declined: 'Rechazó', none: 'Sin respuesta' },
+      untold: 'Sin avisar',
+      held: 'Retenido para revisión',
     },
     rooms: {
       add: 'Agregar sala',
@@ -73,7 +77,6 @@ export const calendar: Pages = {
       privateHint: 'Quienes comparten el calendario solo ven el horario.',
       guestOnly: 'Solo el organizador puede cambiar el resto de este evento.',
       save: 'Guardar',
-      notifies: 'Se avisará a los invitados.',
       deletedElsewhere:
         'Este evento se eliminó o se movió desde otro lugar. Vuelve a guardar para conservar tu versión como un evento nuevo.',
       discard: {
@@ -133,6 +136,7 @@ export const calendar: Pages = {
       count: 'Número de eventos',
       skips: 'Se omiten los meses que no tienen ese día.',
       endsEarly: 'La repetición termina antes de que empiece el evento. Elige una última fecha posterior.',
+      differs: 'Los invitados que usan Outlook pueden ver otras fechas.',
     },
     defaultReminders: {
       title: 'Recordatorios predeterminados',
@@ -188,10 +192,10 @@ export const calendar: Pages = {
       undone: 'Acción deshecha.',
       cancelMeeting: {
         title: '¿Cancelar esta reunión?',
-        text: 'Se avisará a los invitados.',
         submitLabel: 'Eliminar',
         cancelLabel: 'Conservar',
       },
+      leaveMeeting: '¿Quitar esta reunión de tu calendario?',
     },
     findTime: {
       title: 'Buscar horario',
@@ -210,6 +214,25 @@ export const calendar: Pages = {
       unknown: (names) => `Se desconoce la disponibilidad de ${names}.`,
       none: 'No se encontró un horario común dentro de la jornada laboral en las próximas dos semanas.',
       oneDate: 'Solo se comprueba esta fecha de la serie.',
+    },
+    notice: {
+      guests: 'Avisar a los invitados',
+      organiser: 'Avisar al organizador de que no asistiré',
+    },
+    attachments: {
+      addFile: 'Adjuntar un archivo',
+      addLink: 'Adjuntar un enlace',
+      add: 'Adjuntar',
+      url: 'Dirección web',
+      name: 'Nombre (opcional)',
+      unnamed: 'Adjunto',
+      elsewhere: 'No está guardado en el evento. Búscalo en la invitación.',
+      notWeb: 'Escribe una dirección que empiece por https:// o http:// y no tenga nombre de usuario.',
+      tooLarge: (name, limit) =>
+        `«${name}» no cabe. Los archivos de un evento pueden ocupar ${limit} en total. Adjunta un enlace.`,
+      empty: (name) => `«${name}» está vacío. Elige otro archivo.`,
+      notInSeries:
+        'No se puede adjuntar un archivo a toda una serie. Adjunta un enlace o añade después el archivo a un solo evento.',
     },
   },
 

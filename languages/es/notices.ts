@@ -256,6 +256,11 @@ export const notices: Translation<NoticeWords> = {
       following: (name) => `${name} respondió al resto de esta serie.`,
       occurrence: (period) => `Fecha respondida: ${period}`,
     },
+    proposed: {
+      label: 'Nueva hora propuesta',
+      all: (name) => `${name} propone otra hora para este evento.`,
+      one: (name) => `${name} propone otra hora para una fecha de este evento.`,
+    },
   },
   assistant: {
     subject: (owner, subject) => `Para ${owner}: ${subject}`,

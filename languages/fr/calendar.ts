@@ -31,6 +31,7 @@ export const calendar: Pages = {
       isPrivate: 'Privé',
       isBusy: 'Afficher comme occupé',
       repetition: 'Récurrence',
+      attachments: 'Pièces jointes',
     },
     details: {
       edit: 'Modifier',
@@ -44,6 +45,7 @@ export const calendar: Pages = {
       going: 'Vous participez\u00a0?',
       goingFor: (name) => `${name} participe\u00a0?`,
       answers: { accepted: 'Oui', tentative: 'Peut-être', declined: 'Non' },
+      invite: 'Envoyer l’invitation',
     },
     guests: {
       add: 'Ajouter des invités',
@@ -56,6 +58,8 @@ export const calendar: Pages = {
       makeOptional: (name) => `Marquer ${name} comme participant facultatif`,
       unreachable: 'Non distribué',
       answers: { accepted: 'A accepté', tentative: 'Peut-être', declined: 'A refusé', none: 'Sans réponse' },
+      untold: 'Non averti',
+      held: 'En attente d’examen',
     },
     rooms: {
       add: 'Ajouter une salle',
@@ -90,7 +94,6 @@ export const calendar: Pages = {
       privateHint: 'Les personnes ayant accès à l’agenda ne voient que l’horaire.',
       guestOnly: 'Seul l’organisateur peut modifier le reste de cet événement.',
       save: 'Enregistrer',
-      notifies: 'Les invités seront avertis.',
       deletedElsewhere:
         'Cet événement a été supprimé ou déplacé ailleurs. Enregistrez à nouveau pour garder votre version comme nouvel événement.',
       discard: {
@@ -135,6 +138,7 @@ export const calendar: Pages = {
       count: 'Nombre d’événements',
       skips: 'Les mois sans ce jour sont ignorés.',
       endsEarly: 'La récurrence se termine avant le début de l’événement. Choisissez une dernière date plus tardive.',
+      differs: 'Les invités qui utilisent Outlook peuvent voir d’autres dates.',
     },
     defaultReminders: {
       title: 'Rappels par défaut',
@@ -179,10 +183,10 @@ export const calendar: Pages = {
       undone: 'Action annulée.',
       cancelMeeting: {
         title: 'Annuler cette réunion\u00a0?',
-        text: 'Les invités seront avertis.',
         submitLabel: 'Supprimer',
         cancelLabel: 'Conserver',
       },
+      leaveMeeting: 'Retirer cette réunion de votre agenda\u00a0?',
     },
     findTime: {
       title: 'Trouver un créneau',
@@ -201,6 +205,25 @@ export const calendar: Pages = {
       unknown: (names) => `Disponibilités inconnues pour ${names}.`,
       none: 'Aucun créneau commun trouvé pendant les heures de travail des deux prochaines semaines.',
       oneDate: 'Seule cette date de la série est vérifiée.',
+    },
+    notice: {
+      guests: 'Avertir les invités',
+      organiser: 'Informer l’organisateur de mon refus',
+    },
+    attachments: {
+      addFile: 'Joindre un fichier',
+      addLink: 'Joindre un lien',
+      add: 'Joindre',
+      url: 'Adresse web',
+      name: 'Nom (facultatif)',
+      unnamed: 'Pièce jointe',
+      elsewhere: 'Non enregistré avec l’événement. Cherchez-le dans l’invitation.',
+      notWeb: 'Saisissez une adresse qui commence par https:// ou http://, sans nom d’utilisateur.',
+      tooLarge: (name, limit) =>
+        `«\u00a0${name}\u00a0» est trop volumineux. Les fichiers d’un événement sont limités à ${limit} au total. Joignez plutôt un lien.`,
+      empty: (name) => `«\u00a0${name}\u00a0» est vide. Choisissez un autre fichier.`,
+      notInSeries:
+        'Un fichier ne peut pas être joint à toute une série. Joignez un lien, ou ajoutez ensuite le fichier à un seul événement.',
     },
   },
 

@@ -266,6 +266,11 @@ export const notices: Translation<NoticeWords> = {
       ...meetingSentences('a répondu pour'),
       occurrence: (period) => `Réponse pour l’occurrence\u00a0: ${period}`,
     },
+    proposed: {
+      label: 'Nouvel horaire proposé',
+      all: (name) => `${name} propose un autre horaire pour cet événement.`,
+      one: (name) => `${name} propose un autre horaire pour une occurrence de cet événement.`,
+    },
   },
 
   assistant: {

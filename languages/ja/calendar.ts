@@ -20,6 +20,7 @@ export const calendar: Pages = {
       isPrivate: '非公開',
       isBusy: '「予定あり」として表示',
       repetition: '繰り返し',
+      attachments: '添付ファイル',
     },
     details: {
       edit: '編集',
@@ -33,6 +34,7 @@ export const calendar: Pages = {
       going: '参加しますか？',
       goingFor: (name) => `${name}は参加しますか？`,
       answers: { accepted: 'はい', tentative: '未定', declined: 'いいえ' },
+      invite: '招待を送信',
     },
     guests: {
       add: 'ゲストを追加',
@@ -45,6 +47,8 @@ export const calendar: Pages = {
       makeOptional: (name) => `${name}を任意参加にする`,
       unreachable: '配信失敗',
       answers: { accepted: '承諾', tentative: '未定', declined: '辞退', none: '未回答' },
+      untold: '未通知',
+      held: '審査待ち',
     },
     rooms: {
       add: '会議室を追加',
@@ -72,7 +76,6 @@ export const calendar: Pages = {
       privateHint: 'カレンダーの共有相手には日時のみ表示されます。',
       guestOnly: 'その他の項目を変更できるのは主催者のみです。',
       save: '保存',
-      notifies: 'ゲストに通知されます。',
       deletedElsewhere: 'この予定は別の場所で削除または移動されました。もう一度保存すると、新しい予定として残せます。',
       discard: {
         title: '変更を破棄しますか？',
@@ -111,6 +114,7 @@ export const calendar: Pages = {
       count: '回数',
       skips: '該当する日がない月はスキップされます。',
       endsEarly: '繰り返しの終了が予定の開始より前です。最終日を遅くしてください。',
+      differs: 'Outlook を使うゲストには別の日付が表示されることがあります。',
     },
     defaultReminders: {
       title: '既定のリマインダー',
@@ -161,10 +165,10 @@ export const calendar: Pages = {
       undone: '元に戻しました。',
       cancelMeeting: {
         title: 'この会議をキャンセルしますか？',
-        text: 'ゲストに通知されます。',
         submitLabel: '削除',
         cancelLabel: '残す',
       },
+      leaveMeeting: 'この会議をカレンダーから削除しますか？',
     },
     findTime: {
       title: '空き時間を探す',
@@ -177,6 +181,24 @@ export const calendar: Pages = {
       unknown: (names) => `${names}の空き状況は不明です。`,
       none: '今後2週間の勤務時間内に、共通の空き時間は見つかりませんでした。',
       oneDate: '繰り返しのうち、この日だけを確認しています。',
+    },
+    notice: {
+      guests: 'ゲストに通知',
+      organiser: '辞退を主催者に通知',
+    },
+    attachments: {
+      addFile: 'ファイルを添付',
+      addLink: 'リンクを添付',
+      add: '添付',
+      url: 'ウェブアドレス',
+      name: '名前（任意）',
+      unnamed: '添付ファイル',
+      elsewhere: '予定には保存されていません。招待メールを確認してください。',
+      notWeb: 'https:// または http:// で始まり、ユーザー名を含まないアドレスを入力してください。',
+      tooLarge: (name, limit) =>
+        `「${name}」は大きすぎます。予定のファイルは合計 ${limit} までです。代わりにリンクを添付してください。`,
+      empty: (name) => `「${name}」は空です。別のファイルを選択してください。`,
+      notInSeries: '繰り返し全体にはファイルを添付できません。リンクを添付するか、後で1回分の予定に追加してください。',
     },
   },
 

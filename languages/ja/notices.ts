@@ -205,6 +205,11 @@ export const notices: Translation<NoticeWords> = {
     declined: meeting('辞退', 'を辞退しました', '辞退した回'),
     undecided: meeting('回答保留', 'への回答を保留しています', '回答を保留した回'),
     replied: meeting('回答', 'に回答しました', '回答した回'),
+    proposed: {
+      label: '新しい日時の提案',
+      all: (name) => `${name} がこの予定に別の日時を提案しました。`,
+      one: (name) => `${name} がこの予定の1回分に別の日時を提案しました。`,
+    },
   },
   assistant: {
     subject: (owner, subject) => `${owner} 宛て: ${subject}`,

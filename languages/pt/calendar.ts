@@ -20,6 +20,7 @@ export const calendar: Pages = {
       isPrivate: 'Particular',
       isBusy: 'Mostrar como ocupado',
       repetition: 'Repetir',
+      attachments: 'Anexos',
     },
     details: {
       edit: 'Editar',
@@ -33,6 +34,7 @@ export const calendar: Pages = {
       going: 'Você vai?',
       goingFor: (name) => `${name} vai?`,
       answers: { accepted: 'Sim', tentative: 'Talvez', declined: 'Não' },
+      invite: 'Enviar convite',
     },
     guests: {
       add: 'Adicionar convidados',
@@ -45,6 +47,8 @@ export const calendar: Pages = {
       makeOptional: (name) => `Marcar ${name} como opcional`,
       unreachable: 'Não entregue',
       answers: { accepted: 'Aceitou', tentative: 'Talvez', declined: 'Recusou', none: 'Sem resposta' },
+      untold: 'Não avisado',
+      held: 'Retido para análise',
     },
     rooms: {
       add: 'Adicionar sala',
@@ -73,7 +77,6 @@ export const calendar: Pages = {
       privateHint: 'Quem compartilha o calendário só vê o horário.',
       guestOnly: 'Só o organizador pode alterar o restante deste evento.',
       save: 'Salvar',
-      notifies: 'Os convidados serão avisados.',
       deletedElsewhere:
         'Este evento foi excluído ou movido em outro lugar. Salve novamente para manter sua versão como um novo evento.',
       discard: {
@@ -133,6 +136,7 @@ export const calendar: Pages = {
       count: 'Número de eventos',
       skips: 'Os meses sem esse dia são ignorados.',
       endsEarly: 'A repetição termina antes de o evento começar. Escolha uma data final posterior.',
+      differs: 'Os convidados que usam o Outlook podem ver outras datas.',
     },
     defaultReminders: {
       title: 'Lembretes padrão',
@@ -188,10 +192,10 @@ export const calendar: Pages = {
       undone: 'Ação desfeita.',
       cancelMeeting: {
         title: 'Cancelar esta reunião?',
-        text: 'Os convidados serão avisados.',
         submitLabel: 'Excluir',
         cancelLabel: 'Manter',
       },
+      leaveMeeting: 'Remover esta reunião do seu calendário?',
     },
     findTime: {
       title: 'Encontrar horário',
@@ -210,6 +214,25 @@ export const calendar: Pages = {
       unknown: (names) => `A disponibilidade de ${names} é desconhecida.`,
       none: 'Nenhum horário em comum foi encontrado no expediente das próximas duas semanas.',
       oneDate: 'Só esta data da série é verificada.',
+    },
+    notice: {
+      guests: 'Avisar os convidados',
+      organiser: 'Avisar o organizador de que não vou',
+    },
+    attachments: {
+      addFile: 'Anexar um arquivo',
+      addLink: 'Anexar um link',
+      add: 'Anexar',
+      url: 'Endereço da web',
+      name: 'Nome (opcional)',
+      unnamed: 'Anexo',
+      elsewhere: 'Não está salvo no evento. Procure no convite.',
+      notWeb: 'Digite um endereço que comece com https:// ou http:// e não tenha nome de usuário.',
+      tooLarge: (name, limit) =>
+        `“${name}” não cabe. Os arquivos de um evento podem ter ${limit} no total. Anexe um link.`,
+      empty: (name) => `“${name}” está vazio. Escolha outro arquivo.`,
+      notInSeries:
+        'Não é possível anexar um arquivo a uma série inteira. Anexe um link ou adicione o arquivo depois a um só evento.',
     },
   },
 

@@ -256,6 +256,11 @@ export const notices: Translation<NoticeWords> = {
       following: (name) => `${name} respondeu ao restante desta série.`,
       occurrence: (period) => `Ocorrência respondida: ${period}`,
     },
+    proposed: {
+      label: 'Novo horário proposto',
+      all: (name) => `${name} propõe outro horário para este evento.`,
+      one: (name) => `${name} propõe outro horário para uma ocorrência deste evento.`,
+    },
   },
   assistant: {
     subject: (owner, subject) => `Para ${owner}: ${subject}`,

@@ -4,8 +4,8 @@ import { toast } from '../common/toast.ts';
 import { account } from '../frame/account.ts';
 import { attempt } from '../mail/controls.ts';
 import { startOf, today } from './days.ts';
-import { askScope, createEvent, type EventHost, report, showEvent, watchRooms } from './event/open.ts';
-import { getEvent, setEvent } from './event/saving.ts';
+import { createEvent, type EventHost, report, showEvent, watchRooms } from './event/open.ts';
+import { askScope, entirely, getEvent, noticeFor, setEvent } from './event/saving.ts';
 import { currentRoute, go } from './routes.ts';
 import { firstDayOf, type Span, spanText, timedSpan, timeOf } from './spans.ts';
 import { store } from './store.ts';
@@ -59,14 +59,14 @@ export function preview(event: EventOccurrence, span: Span | null): void {
 export async function move(event: EventOccurrence, span: Span): Promise<void> {
   preview(event, span);
   try {
-    const scope = event.isRepeating ? await askScope('change') : 'all';
-    if (scope === null) return;
+    const reach = event.isRepeating ? await askScope('change', undefined, noticeFor(event)) : entirely;
+    if (reach === null) return;
 
     const { ref, time } = event;
     const change = await setEvent({
       action: 'update',
       ref,
-      scope,
+      ...reach,
       fields: { time: timeOf(span, time) },
       base: { time },
     });

@@ -163,8 +163,9 @@ async function deliverTo(
 }
 
 function withStatuses(meeting: Meeting, { role, sendsNoMail }: MeetingChange, outcomes: readonly Outcome[]): Meeting {
-  const sent = outcomes.filter(({ status }) => status !== 'mailed' || !sendsNoMail);
-  const codes = new Map(sent.map(({ address, status }) => [address, statuses[status]]));
+  // A person who gets no message no longer has the current version, and the missing status shows that.
+  const codeOf = ({ status }: Outcome): string => (status === 'mailed' && sendsNoMail ? '' : statuses[status]);
+  const codes = new Map(outcomes.map((each) => [each.address, codeOf(each)]));
   return meeting.map((part) =>
     mapPeople(part, role === 'organiser' ? 'ATTENDEE' : 'ORGANIZER', (person, address) =>
       codes.has(address) ? having(person, 'SCHEDULE-STATUS', codes.get(address)!) : person,

@@ -78,7 +78,7 @@ const shortened = (text: string, length: number): string =>
   text.length > length ? `${text.slice(0, length).toWellFormed()}…` : text;
 
 /** Leaves out a URL with a user name, which can pose as the host. */
-function webUrl(text: string): string[] {
+export function webUrl(text: string): string[] {
   const url = /^https?:\/\/\S{1,4000}$/i.test(text) ? URL.parse(text) : null;
   return url === null || url.username + url.password !== '' ? [] : [url.href];
 }

@@ -1,6 +1,6 @@
 /** The dialog that shows one event, and follows its changes. The event's text stays text, and nothing that it names is loaded. */
 import { type ComponentChildren, h, type VNode } from 'preact';
-import { useLayoutEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type {
   Answer,
   CollectionInfo,
@@ -18,14 +18,17 @@ import { useAction, useLoad } from '../../common/use-load.ts';
 import { onChange } from '../../frame/account.ts';
 import { spansOf } from '../../mail/html/text.ts';
 import { MailIcon, type MailIconName } from '../../mail/icons.ts';
+import { toldText } from '../../mail/invitation/told.ts';
+import { collections as collectionsWords } from '../../mail/words/collections.ts';
 import { eventWords as words } from '../words/event.ts';
+import { attachmentList } from './attachments.ts';
 import { FreeDatesButton } from './free-dates.ts';
 import { isRefused, personLabel } from './people.ts';
-import { askScope, getEvent, guestScopes, setEvent } from './saving.ts';
+import { askScope, entirely, getEvent, guestScopes, setEvent } from './saving.ts';
 import { isInOtherZone, nameOf, namesOf, reminderText, repetitionText, timeText, zonedTimeText } from './texts.ts';
 
 export interface Chosen {
-  readonly action: 'edit' | 'duplicate' | 'delete';
+  readonly action: 'edit' | 'duplicate' | 'delete' | 'propose' | 'invite';
   readonly event: EventDetails;
 }
 
@@ -55,10 +58,14 @@ function linked(text: string): VNode<any> {
   );
 }
 
-function answerBadge({ answer = 'none', isUnreachable }: Guest, kind: 'guests' | 'rooms'): VNode<any> {
-  return isUnreachable
-    ? h(Badge, { tone: 'bad' }, words.guests.unreachable)
-    : h(Badge, { tone: tones[answer] }, words[kind].answers[answer]);
+function answerBadge(
+  { answer = 'none', isUnreachable, isHeld, isUntold }: Guest,
+  kind: 'guests' | 'rooms',
+): VNode<any> {
+  if (isUnreachable) return h(Badge, { tone: 'bad' }, words.guests.unreachable);
+  if (isUntold || (isHeld && answer === 'none'))
+    return h(Badge, { tone: 'warning' }, words.guests[isHeld ? 'held' : 'untold']);
+  return h(Badge, { tone: tones[answer] }, words[kind].answers[answer]);
 }
 
 const fact = (icon: MailIconName, label: string, ...content: ComponentChildren[]): VNode<any> =>
@@ -72,7 +79,7 @@ const fact = (icon: MailIconName, label: string, ...content: ComponentChildren[]
 const note = (text: string): VNode<any> => h('p', { class: 'muted' }, text);
 
 function facts(event: EventDetails, calendar: CollectionInfo | undefined): ComponentChildren {
-  const { time, repetition, place, link, description, guests, rooms, reminders, organiser } = event;
+  const { time, repetition, place, link, description, attachments = [], guests, rooms, reminders, organiser } = event;
   const { fields } = words;
   const refused = event.isCancelled ? [] : rooms.filter(isRefused);
   const acceptedCount = guests.filter(({ answer }) => answer === 'accepted').length;
@@ -119,6 +126,7 @@ function facts(event: EventDetails, calendar: CollectionInfo | undefined): Compo
         ),
       ),
     description && fact('quote', fields.description, linked(description)),
+    attachments.length > 0 && fact('attachment', fields.attachments, attachmentList(attachments)),
     reminders.length > 0 &&
       fact(
         'bell',
@@ -140,12 +148,13 @@ function Answers({
   onAnswered,
 }: Pick<Props, 'calendar' | 'onAnswered'> & { readonly event: EventDetails }): VNode<any> {
   const { isBusy, error, run } = useAction();
+  const [told, setTold] = useState('');
   const send = async (answer: Answer): Promise<void> => {
-    const scope = event.isRepeating
+    const reach = event.isRepeating
       ? await askScope('answer', event.answer === 'none' ? guestScopes.toReversed() : guestScopes)
-      : 'all';
-    if (scope === null) return;
-    await setEvent({ action: 'answer', ref: event.ref, scope, answer });
+      : entirely;
+    if (reach === null) return;
+    setTold(toldText(await setEvent({ action: 'answer', ref: event.ref, ...reach, answer })));
     onAnswered();
   };
 
@@ -167,6 +176,7 @@ function Answers({
         label,
       ),
     ),
+    h('small', { class: 'muted', role: 'status' }, told),
     h(ErrorNotice, { error }),
   );
 }
@@ -192,12 +202,13 @@ export function Details({ occurrence, calendar, onAnswered, close }: Props): VNo
   const view = (event: EventDetails | null): ComponentChildren => {
     if (event === null) return h(Notice, { tone: 'warning' }, words.details.gone);
 
+    const labels = { ...words.details, propose: collectionsWords.propose.title };
     const button = (action: Chosen['action'], icon: MailIconName): VNode<any> =>
       h(
         Button,
         { isSmall: true, kind: action === 'delete' ? 'danger' : 'normal', onClick: () => close({ action, event }) },
         h(MailIcon, { name: icon }),
-        words.details[action],
+        labels[action],
       );
     return [
       facts(event, calendar),
@@ -217,6 +228,8 @@ export function Details({ occurrence, calendar, onAnswered, close }: Props): VNo
             event.mayWrite && button('edit', 'compose'),
             button('duplicate', 'plus'),
             event.mayWrite && button('delete', 'trash'),
+            event.mayPropose && button('propose', 'clock'),
+            event.mayInvite && button('invite', 'sent'),
           ),
         ),
     ];

@@ -15,6 +15,7 @@ export interface Draft {
   readonly fields: EventFields;
   /** The text in the field for guests. */
   readonly typed: string;
+  readonly sendsNoMail?: boolean;
   /** An earlier request may have created the event, although its response was lost. */
   readonly mayExist: boolean;
 }
@@ -29,6 +30,7 @@ const blank: Omit<EventFields, 'time'> = {
   place: '',
   description: '',
   link: '',
+  attachments: [],
   guests: [],
   rooms: [],
   reminders: [],
@@ -110,12 +112,19 @@ export function peopleIn(text: string): Guest[] | null {
   return people.every(({ email }) => isValidAddress(email)) ? people : null;
 }
 
+export const addsFile = ({ event, fields, base }: Draft): boolean =>
+  (fields.attachments ?? []).some(
+    ({ data }) => data !== null && (event === null || !base.attachments?.some((each) => each.data === data)),
+  );
+
 /** Checks only what the user has changed, so that an odd event from another client can still be renamed. */
-export function problemOf({ event, fields, base, typed }: Draft): string | null {
+export function problemOf(draft: Draft): string | null {
+  const { event, fields, base, typed } = draft;
   const { time, repetition } = event === null ? fields : changedFields(fields, base);
   const until = repetition === 'notUnderstood' ? null : repetition?.until;
   if (typed.trim() !== '') return words.guests.invalid(typed.trim());
   if (time && isBackwards(time)) return words.time.backwards;
+  if (repetition && addsFile(draft)) return words.attachments.notInSeries;
   return event?.isRepeating !== true && until && until < fields.time.start.slice(0, 10)
     ? words.repetition.endsEarly
     : null;

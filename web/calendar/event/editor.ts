@@ -18,6 +18,7 @@ import { useLoad } from '../../common/use-load.ts';
 import { account, call } from '../../frame/account.ts';
 import { isTransient } from '../../mail/data/jmap.ts';
 import { eventWords as words } from '../words/event.ts';
+import { AttachmentFields } from './attachments.ts';
 import {
   copyOf,
   type Draft,
@@ -165,6 +166,16 @@ function personalFields(editing: Editing, calendars: readonly CollectionInfo[]):
   ];
 }
 
+/** Guests who have just been removed get a message too. */
+function noticeField({ draft, fields, update }: Editing): VNode<any> | null {
+  if (fields.guests.length === 0 && (draft.event === null || draft.base.guests.length === 0)) return null;
+  return h(CheckField, {
+    label: words.notice.guests,
+    value: draft.sendsNoMail !== true,
+    onChange: (notifies) => update({ sendsNoMail: !notifies }),
+  });
+}
+
 export function Editor({ initial, calendars, close }: Props): VNode<any> {
   const editing = useDraft(initial, calendars);
   const { draft, fields, latest, update, change } = editing;
@@ -233,16 +244,14 @@ export function Editor({ initial, calendars, close }: Props): VNode<any> {
                 text('link', { inputMode: 'url', autocapitalize: 'off' }),
               ),
               text('description', { rows: 3 }),
+              h(AttachmentFields, editing),
               personalFields(editing, calendars),
             ],
       ),
     ),
   ];
 
-  const actions = [
-    h(Button, { onClick: () => onClose() }, words.cancel),
-    mayEdit && fields.guests.length > 0 && h('small', { class: 'muted' }, words.editor.notifies),
-  ];
+  const actions = [h(Button, { onClick: () => onClose() }, words.cancel), mayEdit && noticeField(editing)];
   return h(
     Dialog,
     { title: draft.event ? words.editor.editTitle : words.editor.createTitle, isWide: mayEdit, onClose },

@@ -6,23 +6,22 @@ import type {
   EventFields,
   EventOccurrence,
   EventRef,
-  Scope,
 } from '../../../actors/edge/jmap/calendar/shapes.ts';
-import { confirmed, FormDialog, showDialog } from '../../common/dialog.ts';
+import { FormDialog, showDialog } from '../../common/dialog.ts';
 import { Notice } from '../../common/states.ts';
 import { toast, toastError } from '../../common/toast.ts';
 import { account } from '../../frame/account.ts';
 import { backOff } from '../../mail/data/jmap.ts';
+import { askProposal } from '../../mail/invitation/propose.ts';
+import { toastChange } from '../../mail/invitation/told.ts';
 import { eventWords as words } from '../words/event.ts';
 import { type Chosen, Details } from './details.ts';
 import { copyOf, defaultRemindersFor, type Draft, draftOf, keptDraft } from './draft.ts';
 import { Editor, type Saved } from './editor.ts';
 import { FreeDatesButton } from './free-dates.ts';
 import { isRefused } from './people.ts';
-import { askScope, getEvent, guestScopes, setEvent } from './saving.ts';
-import { namesOf } from './texts.ts';
-
-export { askScope };
+import { askRemoval, getEvent, setEvent } from './saving.ts';
+import { nameOf, namesOf } from './texts.ts';
 
 export interface EventHost {
   readonly calendars: readonly CollectionInfo[];
@@ -42,16 +41,17 @@ let lastUndo: (() => Promise<void>) | null = null;
 
 export const undoLast = (): Promise<void> | undefined => lastUndo?.();
 
-export function report(host: EventHost, text: string, { undo }: EventChange): void {
+export function report(host: EventHost, text: string, change: EventChange): void {
+  const { undo } = change;
   const run = async (): Promise<void> => {
     lastUndo = null;
-    await setEvent({ action: 'undo', undo: undo! });
+    const undone = await setEvent({ action: 'undo', undo: undo! });
     host.onChanged?.();
-    toast(words.outcome.undone, { key: 'event' });
+    toastChange(words.outcome.undone, undone);
   };
   lastUndo = undo === null ? null : run;
   host.onChanged?.();
-  toast(text, { key: 'event', ...(undo !== null && { action: { label: words.outcome.undo, run } }) });
+  toastChange(text, change, { label: words.outcome.undo, run });
 }
 
 /** Waits for the rooms of an event that was saved or moved, and interrupts the user if one declines. */
@@ -118,16 +118,10 @@ export function resumeDraft(host: EventHost): void {
   if (draft !== null) openEditor(host, draft).catch(toastError);
 }
 
-async function scopeOfRemoval({ isRepeating, hasGuests, mayEdit }: EventOccurrence): Promise<Scope | null> {
-  if (isRepeating) return await askScope('delete', mayEdit ? undefined : guestScopes);
-  // Undo cannot take back the messages.
-  return !hasGuests || !mayEdit || (await confirmed({ ...words.outcome.cancelMeeting, isDanger: true })) ? 'all' : null;
-}
-
 export async function deleteEvent(host: EventHost, occurrence: EventOccurrence): Promise<void> {
-  const scope = await scopeOfRemoval(occurrence);
-  if (scope !== null)
-    report(host, words.outcome.deleted, await setEvent({ action: 'remove', ref: occurrence.ref, scope }));
+  const reach = await askRemoval(occurrence);
+  if (reach !== null)
+    report(host, words.outcome.deleted, await setEvent({ action: 'remove', ref: occurrence.ref, ...reach }));
 }
 
 export async function showEvent(host: EventHost, occurrence: EventOccurrence): Promise<void> {
@@ -140,6 +134,13 @@ export async function showEvent(host: EventHost, occurrence: EventOccurrence): P
 
   const { action, event } = chosen;
   if (action === 'delete') await deleteEvent(host, event);
+  else if (action === 'propose')
+    await askProposal({
+      time: event,
+      organiser: nameOf(event.organiser!),
+      send: (proposal) => setEvent({ action: 'propose', ref: event.ref, ...proposal }),
+    });
+  else if (action === 'invite') report(host, words.outcome.saved, await setEvent({ action: 'invite', ref: event.ref }));
   else if (action === 'edit') await openEditor(host, draftOf(collectionId, event, event));
   else await createEvent(host, copyOf(event, event.mayEdit), collectionId);
 }

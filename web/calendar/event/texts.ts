@@ -1,5 +1,6 @@
 /** The fields of an event in plain words. */
 import type {
+  Attachment,
   EventFields,
   EventTime,
   Person,
@@ -29,6 +30,8 @@ const listed = (names: readonly string[]): string => new Intl.ListFormat(locale)
 export const nameOf = ({ name, email }: Person): string => name || email;
 
 export const namesOf = (people: readonly Person[]): string => listed(people.map(nameOf));
+
+export const attachmentName = ({ name, url }: Attachment): string => name || (url ?? words.attachments.unnamed);
 
 export function timeText(time: EventTime, timeZone = viewerZone()): string {
   const day = { ...shortDay, year: 'numeric' } as const;
@@ -118,6 +121,8 @@ export function fieldText(fields: EventFields, field: keyof EventFields): string
     case 'guests':
     case 'rooms':
       return namesOf(fields[field]);
+    case 'attachments':
+      return listed((fields.attachments ?? []).map(attachmentName));
     case 'reminders':
       return listed(fields.reminders.map((each) => reminderText(each, fields.time.isAllDay)));
     case 'isPrivate':

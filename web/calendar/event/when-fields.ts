@@ -235,6 +235,9 @@ export function RepetitionField({ fields, base, change }: FieldsProps & { readon
     change({ repetition: chosen === undefined ? (rule ?? ruleOf('weekly')) : chosen });
   };
   const skipsMonths = rule?.frequency === 'monthly' && rule.weekOfMonth === null && Number(start.slice(8, 10)) > 28;
+  const isLeapDay = rule?.frequency === 'yearly' && rule.weekOfMonth === null && start.slice(5, 10) === '02-29';
+  // Outlook takes the last day of a short month instead, and has no fifth week (MS-OXCICAL §2.1.3.2.2).
+  const differs = fields.guests.length > 0 && (skipsMonths || isLeapDay || rule?.weekOfMonth === 5);
   return h(
     'div',
     { class: 'event-group' },
@@ -242,7 +245,7 @@ export function RepetitionField({ fields, base, change }: FieldsProps & { readon
       label: words.fields.repetition,
       value: isCustom ? words.repetition.custom : repetitionText(repetition, start),
       options: [...choices.keys(), words.repetition.custom],
-      hint: skipsMonths && words.repetition.skips,
+      hint: [skipsMonths && words.repetition.skips, differs && words.repetition.differs].filter(Boolean).join(' '),
       onChange,
     }),
     isCustom && rule && customRule(rule, start, (changed) => change({ repetition: changed })),

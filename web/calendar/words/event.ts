@@ -20,6 +20,7 @@ export const eventWords = translated('calendarEvent', {
     isPrivate: 'Private',
     isBusy: 'Show me as busy',
     repetition: 'Repeat',
+    attachments: 'Attachments',
   },
   details: {
     edit: 'Edit',
@@ -33,6 +34,7 @@ export const eventWords = translated('calendarEvent', {
     going: 'Going?',
     goingFor: (name: string) => `Is ${name} going?`,
     answers: { accepted: 'Yes', tentative: 'Maybe', declined: 'No' },
+    invite: 'Send invitation',
   },
   guests: {
     add: 'Add guests',
@@ -45,6 +47,8 @@ export const eventWords = translated('calendarEvent', {
     makeOptional: (name: string) => `Make ${name} optional`,
     unreachable: 'Not delivered',
     answers: { accepted: 'Accepted', tentative: 'Maybe', declined: 'Declined', none: 'No answer' },
+    untold: 'Not notified',
+    held: 'Held for review',
   },
   rooms: {
     add: 'Add a room',
@@ -73,7 +77,6 @@ export const eventWords = translated('calendarEvent', {
     privateHint: 'People who share the calendar see only the time.',
     guestOnly: 'Only the organiser can change the rest of this event.',
     save: 'Save',
-    notifies: 'Guests are notified.',
     deletedElsewhere: 'This event was deleted or moved elsewhere. Save again to keep your version as a new event.',
     discard: {
       title: 'Discard your changes?',
@@ -134,6 +137,7 @@ export const eventWords = translated('calendarEvent', {
     count: 'Number of events',
     skips: 'Months without that day are skipped.',
     endsEarly: 'The repetition ends before the event starts. Choose a later last date.',
+    differs: 'Guests who use Outlook may see other dates.',
   },
   defaultReminders: {
     title: 'Default reminders',
@@ -188,10 +192,10 @@ export const eventWords = translated('calendarEvent', {
     undone: 'Undone.',
     cancelMeeting: {
       title: 'Cancel this meeting?',
-      text: 'Its guests are notified.',
       submitLabel: 'Delete',
       cancelLabel: 'Keep it',
     },
+    leaveMeeting: 'Remove this meeting from your calendar?',
   },
   findTime: {
     title: 'Find a time',
@@ -204,5 +208,23 @@ export const eventWords = translated('calendarEvent', {
     unknown: (names: string) => `The busy times of ${names} are not known.`,
     none: 'No common time was found within working hours in the next two weeks.',
     oneDate: 'Only this date of the series is checked.',
+  },
+  notice: {
+    guests: 'Notify guests',
+    organiser: 'Tell the organiser that I decline',
+  },
+  attachments: {
+    addFile: 'Attach a file',
+    addLink: 'Attach a link',
+    add: 'Attach',
+    url: 'Web address',
+    name: 'Name (optional)',
+    unnamed: 'Attachment',
+    elsewhere: 'Not stored with the event. Look for it in the invitation.',
+    notWeb: 'Enter an address that starts with https:// or http:// and has no user name.',
+    tooLarge: (name: string, limit: string) =>
+      `“${name}” does not fit. The files of an event can have ${limit} in all. Attach a link instead.`,
+    empty: (name: string) => `“${name}” is empty. Choose another file.`,
+    notInSeries: 'A file cannot be attached to an entire series. Attach a link, or add the file to one event later.',
   },
 });

@@ -4,20 +4,24 @@ import type { FiledInvitation } from '../../../actors/edge/jmap/webmail/file-inv
 import type { ParsedInvitation } from '../../../actors/edge/jmap/webmail/invitation.ts';
 import type { Answer, CalendarEvent } from '../../../actors/mail/calendar/invitation.ts';
 import { ApiError } from '../../common/api.ts';
+import { Button } from '../../common/button.ts';
+import { confirmed } from '../../common/dialog.ts';
 import { explain } from '../../common/language.ts';
 import { toast, toastError } from '../../common/toast.ts';
 import { useAction, useLoad } from '../../common/use-load.ts';
 import { jmap } from '../data/jmap.ts';
 import type { Address, BodyPart, Email, Message } from '../data/objects.ts';
 import { store } from '../data/store.ts';
-import { nameOf } from '../format.ts';
+import { addressText, nameOf } from '../format.ts';
 import { contentTypeOf } from '../html/text.ts';
 import { answererOf, originOf, remember } from '../origin/facts.ts';
+import { collections as collectionsWords } from '../words/collections.ts';
 import { origin as originWords } from '../words/origin.ts';
 import { addressKey } from '../write/addresses.ts';
 import { type Sender, senderAs } from '../write/reply.ts';
 import { originalOf } from '../write/start.ts';
-import type { Status } from './day.ts';
+import { mailedArguments, type Status } from './day.ts';
+import { askProposal } from './propose.ts';
 
 interface AnswersProps {
   readonly message: Message;
@@ -51,6 +55,7 @@ async function fileInvitation(
   { accountId, from }: Message,
   part: BodyPart,
   reply: Address & { readonly answer: Answer },
+  takesOver: boolean,
 ): Promise<FiledInvitation | null> {
   const args = {
     accountId,
@@ -58,6 +63,7 @@ async function fileInvitation(
     type: contentTypeOf(part).slice(0, 1_000),
     reply,
     author: from?.[0]?.email,
+    ...(takesOver && { takesOver }),
   };
   try {
     return (await jmap([['Invitation/file', args]], { retries: 2 }))[0];
@@ -90,13 +96,21 @@ async function isMailed({ accountId, id }: Email, answer: Answer): Promise<boole
 }
 
 async function sendAnswer(
-  { message, part, email, events }: AnswersProps,
+  { message, part, email, events, status }: AnswersProps,
   { identity, from }: Sender,
   answer: Answer,
 ): Promise<void> {
   const organiser = events[0]!.organiser!;
+  const offer = message.accountId === store.ownId ? status.value?.offer : null;
+  const takesOver = offer?.kind === 'newOrganiser';
+  if (takesOver) {
+    const { title, text: question, submitLabel } = collectionsWords.offers.takeOver;
+    if (!(await confirmed({ title, submitLabel, text: question(addressText(offer.former), addressText(organiser)) })))
+      return;
+  }
+
   const { replies } = await parseInvitation(message, part, { ...from, answer });
-  const filed = await fileInvitation(message, part, { ...from, answer });
+  const filed = await fileInvitation(message, part, { ...from, answer }, takesOver);
   const unsent = filed?.unsent ?? [...replies.keys()];
   // Outlook applies a reply only if it is an alternative with this parameter.
   const subParts = [
@@ -151,6 +165,16 @@ export function Answers(props: AnswersProps): VNode<any> | null {
       text.answers[answer],
     );
   };
+  const time = stored?.change === 'moved' || stored?.change === 'cancelled' ? null : stored?.proposable;
+  const propose = (): void =>
+    void askProposal({
+      time: time!,
+      organiser: nameOf(organiser),
+      send: (proposal) => {
+        const args = { ...mailedArguments(message, part), ...proposal, email: sender.from.email };
+        return jmap([['Invitation/propose', args]], { retries: 0 });
+      },
+    });
   const { attendees, moreAttendees } = events[0]!;
   const isUnlisted =
     attendees.length > 0 && moreAttendees === 0 && !attendees.some((each) => isSame(each, sender.from));
@@ -166,6 +190,7 @@ export function Answers(props: AnswersProps): VNode<any> | null {
     { class: 'invitation-answers' },
     h('span', null, text.going),
     answers.map(button),
+    time && h(Button, { isSmall: true, kind: 'quiet', onClick: propose }, collectionsWords.propose.title),
     notes.map((note) => note && h('small', { class: 'muted' }, note)),
   );
 }

@@ -16,7 +16,8 @@ import { addFile } from '../read/to-collections.ts';
 import { collections as collectionsWords } from '../words/collections.ts';
 import { origin as originWords } from '../words/origin.ts';
 import { Answers, parseInvitation } from './answers.ts';
-import { calendarFacts, useStatus } from './day.ts';
+import { agenda, calendarFacts, useStatus } from './day.ts';
+import { Offers } from './offers.ts';
 import { dateText, periodText, timeNotes } from './when.ts';
 
 const text = originWords.invitation;
@@ -173,7 +174,7 @@ export function InvitationCard({
     return h('div', { class: 'invitation is-loading' }, failure);
   }
 
-  const { change, isStored } = status.value ?? {};
+  const { change, isStored, offer, day } = status.value ?? {};
   const { isCancelled } = invitation.events[0]!;
   const isOffer = ['PUBLISH', 'REQUEST'].includes(invitation.method);
   const isOutdated = isOffer && (change === 'moved' || change === 'cancelled');
@@ -195,6 +196,8 @@ export function InvitationCard({
     hasAnswers && h(Answers, { message, part, email, events, status }),
     // It loads later, so it comes after the answers, which must not move under the pointer.
     (isOffer || invitation.method === 'CANCEL') && calendarFacts(status, isCancelled),
+    offer?.kind === 'proposal' && offer.state === 'open' && day && agenda(day),
+    offer && !isOutdated && mayAnswer({ message, email }) && h(Offers, { message, part, offer, reload: status.reload }),
     mayAdd &&
       h(
         'div',

@@ -8,7 +8,7 @@ import { locale } from '../../common/language.ts';
 import { type Load, useLoad } from '../../common/use-load.ts';
 import { hasCalendars } from '../../frame/side.ts';
 import { jmap } from '../data/jmap.ts';
-import type { BodyPart } from '../data/objects.ts';
+import type { BodyPart, Message } from '../data/objects.ts';
 import { store } from '../data/store.ts';
 import { contentTypeOf } from '../html/text.ts';
 import type { MessageProps } from '../origin/facts.ts';
@@ -21,16 +21,22 @@ export type Status = Load<InvitationStatus | null>;
 const text = collectionsWords.day;
 const { invitation } = originWords;
 
+/** Names the part for the methods that compare it with the user's own calendars. */
+export const mailedArguments = ({ accountId, from }: Message, part: BodyPart) => ({
+  accountId: store.ownId,
+  fromAccountId: accountId,
+  blobId: part.blobId,
+  type: contentTypeOf(part).slice(0, 1_000),
+  author: from?.[0]?.email.slice(0, 1_000),
+});
+
+export const notice = (tone: 'good' | 'warning', ...content: ComponentChildren[]): VNode<any> =>
+  h('p', { class: `invitation-notice ${tone}` }, ...content);
+
 /** Follows the answers of other tabs through their keywords, and those of other devices by asking again. */
 export function useStatus({ message, email }: MessageProps, part: BodyPart): Status {
   const load = async (): Promise<InvitationStatus | null> => {
-    const args = {
-      accountId: store.ownId,
-      fromAccountId: message.accountId,
-      blobId: part.blobId,
-      type: contentTypeOf(part).slice(0, 1_000),
-      timeZone: new Intl.DateTimeFormat().resolvedOptions().timeZone,
-    };
+    const args = { ...mailedArguments(message, part), timeZone: new Intl.DateTimeFormat().resolvedOptions().timeZone };
     try {
       return hasCalendars() ? (await jmap([['Invitation/status', args]], { retries: 1 }))[0] : null;
     } catch (error) {
@@ -48,7 +54,7 @@ export function useStatus({ message, email }: MessageProps, part: BodyPart): Sta
   return status;
 }
 
-function agenda({ date, entries, moreEntries, conflicts, isComplete }: InvitationDay): VNode<any> {
+export function agenda({ date, entries, moreEntries, conflicts, isComplete }: InvitationDay): VNode<any> {
   const noon = new Date(`${date}T12:00`);
   const row = ({ kind, title, startMs, endMs, isAllDay }: DayEntry): VNode<any> => {
     const isOnDay = [startMs, endMs].every((ms) => new Date(ms).toDateString() === noon.toDateString());
@@ -78,10 +84,11 @@ function agenda({ date, entries, moreEntries, conflicts, isComplete }: Invitatio
 
 /** @param isCancellation true if the message itself cancels the event */
 export function calendarFacts({ value, error, reload }: Status, isCancellation: boolean): ComponentChildren {
-  const notice = (...content: ComponentChildren[]) => h('p', { class: 'invitation-notice warning' }, ...content);
-  if (isCancellation) return value?.isStored && [notice(text.isStillStored), value.day && agenda(value.day)];
-  if (error) return notice(text.unknown, ' ', h(Button, { isSmall: true, onClick: reload }, invitation.retry));
+  const isStored = value?.isStored === true || value?.offer?.kind === 'removal';
+  if (isCancellation) return isStored && [notice('warning', text.isStillStored), value?.day && agenda(value.day)];
+  if (error)
+    return notice('warning', text.unknown, ' ', h(Button, { isSmall: true, onClick: reload }, invitation.retry));
 
   const { change, day } = value ?? {};
-  return [change && notice(text.changes[change]), day && change !== 'cancelled' && agenda(day)];
+  return [change && notice('warning', text.changes[change]), day && change !== 'cancelled' && agenda(day)];
 }

@@ -86,7 +86,7 @@ async function authored(
   const meeting = Meeting.of(message.text);
   const people = new Map([...meeting.attendees, [meeting.organiser, meeting.organiserLine]]);
   // The organiser's program may compare From with the guest's address as it has spelled it.
-  const guest = message.method === 'REPLY' ? people.get(message.sender) : undefined;
+  const guest = ['REPLY', 'COUNTER'].includes(message.method) ? people.get(message.sender) : undefined;
   const from = isOwn ? (guest && personOf(guest)[0]?.email) || message.sender : account.address;
   return { ...mail, people, from, wordsIn: (phrases) => wordsOf(mail, account.displayName || from, phrases) };
 }

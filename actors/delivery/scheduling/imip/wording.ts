@@ -1,7 +1,10 @@
 /** The subject and text of a scheduling message, for a reader whose mail client shows no calendar part. Pure. */
-import { parseCalendar } from '../../../mail/calendar/content-lines.ts';
+import { type Component, parseCalendar, textOf } from '../../../mail/calendar/content-lines.ts';
 import { type CalendarEvent, type Person, readInvitation } from '../../../mail/calendar/invitation.ts';
+import { occurrencesOf } from '../../../mail/calendar/occurrences.ts';
+import { entriesOf } from '../../../mail/calendar/text.ts';
 import type { Moment } from '../../../mail/calendar/times.ts';
+import { wallTimeOf } from '../../../mail/calendar/values.ts';
 import type { OutgoingMail } from '../message.ts';
 import { english, type Phrases } from '../../../base/notice-language.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
@@ -84,6 +87,13 @@ function factsText(phrases: Phrases, event: CalendarEvent, isRequest: boolean): 
   return lines.filter(Boolean).join('\n');
 }
 
+/** A series can have begun years before the message. */
+function nextStart(calendar: Component, { start, rule }: CalendarEvent): Moment | null {
+  const startMs = wallTimeOf(textOf(entriesOf(calendar)[0]!, 'DTSTAMP'));
+  if (start === null || rule === null || startMs === null || start.wallMs > startMs) return start;
+  return occurrencesOf(calendar, { startMs, endMs: startMs + 366 * dayMs }).occurrences[0]?.start ?? start;
+}
+
 export function wordsOf(
   { message: { method, text }, isUpdate }: Pick<OutgoingMail, 'message' | 'isUpdate'>,
   senderName: string,
@@ -98,7 +108,7 @@ export function wordsOf(
     REQUEST: isUpdate ? meeting.changed : meeting.invited,
     CANCEL: meeting.cancelled,
     REPLY: answerOf(event),
-    COUNTER: meeting.replied,
+    COUNTER: { ...meeting.proposed, following: meeting.proposed.all },
   }[method];
   const sentence = words[event?.scope ?? 'all'](senderName);
   if (event === undefined) return { subject: words.label, text: `${sentence}\n` };
@@ -112,8 +122,9 @@ export function wordsOf(
     others.map((each) => changeOf(each).occurrence(periodText(phrases, each.start, each.end))).join('\n'),
     ...(method === 'REQUEST' ? [event.description, event.callDetails] : []),
   ];
+  const start = nextStart(calendar!, event);
   return {
-    subject: `${phrases.calendar.subject(words.label, title)}${event.start === null ? '' : ` (${phrases.day(event.start.wallMs)})`}`,
+    subject: `${phrases.calendar.subject(words.label, title)}${start === null ? '' : ` (${phrases.day(start.wallMs)})`}`,
     text: `${paragraphs.filter(Boolean).join('\n\n')}\n`,
   };
 }

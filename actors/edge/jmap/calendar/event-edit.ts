@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { type OperationError, refused } from '../../../../runtime/base/errors.ts';
 import {
+  addressOf,
   answered,
   attendeeOf,
   having,
@@ -17,7 +18,7 @@ import {
   withLine,
 } from '../../../delivery/scheduling/meeting.ts';
 import type { MeetingChange } from '../../../delivery/scheduling/message.ts';
-import { type Component, linesOf } from '../../../mail/calendar/content-lines.ts';
+import { type Component, linesOf, propertiesOf } from '../../../mail/calendar/content-lines.ts';
 import {
   escaped,
   newProperty,
@@ -31,7 +32,17 @@ import { membersOf, Series } from '../../../mail/calendar/series.ts';
 import { utcText } from '../../../mail/calendar/values.ts';
 import { withZonesDefined } from '../../../mail/calendar/zone-definitions.ts';
 import type { User } from '../../../user-data/collection-access/people.ts';
-import { fieldsOf, type SimpleField, simpleFields, withGuests, withReminders } from './event-fields.ts';
+import { attachmentsIn, requireNoFileInSeries, withAttachments } from './attachments.ts';
+import {
+  deliveryOf,
+  fieldsOf,
+  isUntold,
+  type SimpleField,
+  simpleFields,
+  withGuests,
+  withReminders,
+  withUid,
+} from './event-fields.ts';
 import { emptyCalendar, momentAt, spanOf, withSpan } from './event-times.ts';
 import {
   type Edited,
@@ -44,6 +55,7 @@ import {
   tooComplex,
   withOwnPart,
   withRepetition,
+  withShortCount,
 } from './series-edit.ts';
 import type { Answer, Conflict, EventFields, EventTime, Scope } from './shapes.ts';
 
@@ -69,7 +81,7 @@ export interface Updated extends Edited {
   readonly conflicts: readonly Conflict[];
 }
 
-const listFields: readonly string[] = ['guests', 'rooms', 'reminders'];
+const listFields: readonly string[] = ['guests', 'rooms', 'reminders', 'attachments'];
 const personalFields: readonly string[] = ['reminders', 'isPrivate', 'isBusy'];
 /** The occurrences that one change of a guest may give components of their own. */
 const separatedMax = 400;
@@ -206,6 +218,7 @@ function withFields(
       if (isChosen || field.read(part) === field.read(model)) part = field.write(part, value);
     }
 
+    if (fields.attachments) part = withAttachments(part, base.attachments ?? [], fields.attachments);
     if (fields.guests) part = withGuests(part, base.guests, fields.guests, false);
     if (fields.rooms) part = withGuests(part, base.rooms, fields.rooms, true);
     return fields.reminders ? withReminders(part, base.reminders, fields.reminders, editor.owner.address) : part;
@@ -244,9 +257,11 @@ function withTimes({ meeting, key, scope }: Selection, { time, repetition }: Par
 /** The guests get the later part of a split series as a new meeting. */
 const asNewSeries = (tail: Meeting, uid: string, { role }: Editor): Meeting =>
   mapParts(tail, (part) =>
-    mapPeople(withLine(part, 'UID', uid), 'ATTENDEE', (line, address) =>
-      role === null || address === role.sender ? line : answered(having(line, 'SCHEDULE-STATUS', ''), unanswered),
-    ),
+    mapPeople(withUid(part, uid), 'ATTENDEE', (line, address) => {
+      if (role === null || address === role.sender) return line;
+      // Without RSVP, Outlook sends no answer.
+      return answered(having(having(line, 'SCHEDULE-STATUS', ''), 'RSVP', 'TRUE'), unanswered);
+    }),
   );
 
 /** @param tail the UID for the following occurrences, and whether they are split off even without a change */
@@ -288,8 +303,15 @@ export function updateEvent(
     editor,
   );
   const edited = withTimes({ meeting: written, key, scope }, fields);
+  if (fields.attachments)
+    requireNoFileInSeries(
+      edited.meeting.series.master,
+      stored.series.master ? attachmentsIn(stored.series.master) : [],
+    );
+
+  const isAnnounced = edited.meeting.attendees.size > 0 && (fields.repetition ?? fields.guests) !== undefined;
   return {
-    meeting: stamped(stored, edited.meeting, editor),
+    meeting: stamped(stored, isAnnounced ? withShortCount(edited.meeting) : edited.meeting, editor),
     key: edited.key,
     conflicts,
     ...(halves && { head: stamped(stored, halves.head, editor) }),
@@ -314,18 +336,40 @@ export function newEvent(
   return updateEvent({ meeting, key: null, scope: 'all' }, { fields, base: {} }, editor, { uid, isNeeded: false });
 }
 
+/** Has the invitation sent to the guests who lack it (RFC 6638 §7.2). An event without an organiser gets the owner as one. */
+export function inviteAgain(meeting: Meeting, editor: Editor): Meeting {
+  const isOwn = editor.role?.role === 'organiser';
+  if (!isOwn && meeting.organiser !== '') throw organiserOnly('guests');
+
+  const lacking = new Set(
+    [...meeting.parts.values()]
+      .flatMap((part) => propertiesOf(part, 'ATTENDEE'))
+      .filter((line) => isUntold(meeting, line) || deliveryOf(line) === 'failed')
+      .map(addressOf),
+  );
+  for (const address of ['', meeting.organiser]) lacking.delete(address);
+  if (lacking.size === 0) return meeting;
+
+  return mapParts(isOwn ? meeting : withOrganiser(meeting, editor), (part) =>
+    mapPeople(part, 'ATTENDEE', (line, address) =>
+      lacking.has(address) ? having(having(line, 'SCHEDULE-AGENT', ''), 'SCHEDULE-FORCE-SEND', 'REQUEST') : line,
+    ),
+  );
+}
+
+/** Returns the owner's address among the guests. @throws {OperationError} `notInvited` */
+export function requireGuest({ role }: Editor): string {
+  if (role?.role === 'attendee') return role.sender;
+  throw refused('notInvited', {
+    problem: 'The owner of this calendar is not a guest of the event.',
+    fix: 'ask the organiser for an invitation.',
+  });
+}
+
 export function answerEvent(selection: Selection, answer: Answer, editor: Editor): Meeting {
   const { meeting, scope } = selection;
-  const { role } = editor;
-  if (role?.role !== 'attendee')
-    throw refused('notInvited', {
-      problem: 'The owner of this calendar is not a guest of the event.',
-      fix: 'ask the organiser for an invitation.',
-    });
-
-  const next = changeParts(meeting, selected(selection), scope, (part) =>
-    withAnswer(part, role.sender, answer.toUpperCase()),
-  );
+  const own = requireGuest(editor);
+  const next = changeParts(meeting, selected(selection), scope, (part) => withAnswer(part, own, answer.toUpperCase()));
   if (next.text === meeting.text) return meeting;
 
   // The organiser would take an answer for the master as one for the earlier occurrences too.

@@ -25,6 +25,7 @@ import type { Occurrence } from '../../../mail/calendar/occurrences.ts';
 import { isPrivate } from '../../../mail/calendar/privacy.ts';
 import { alarmOf, reminderOf } from '../../../mail/calendar/reminders.ts';
 import { descriptionOf } from '../../../mail/calendar/text.ts';
+import { attachmentsIn } from './attachments.ts';
 import { eventTimeOf } from './event-times.ts';
 import { repetitionIn } from './repetition.ts';
 import type { Answer, EventFields, Guest, Person, Reminder } from './shapes.ts';
@@ -51,6 +52,18 @@ function descriptionIn(part: Component): string {
 
   const { description, callDetails } = descriptionOf(part);
   return `${description}\n\n${callDetails}`.trim();
+}
+
+/** Under another UID, Google's HTML would count as typed text. So it moves to the line for HTML, and its text takes its place. */
+export function withUid(part: Component, uid: string): Component {
+  const renamed = withLine(part, 'UID', uid);
+  const shown = descriptionIn(part);
+  if (shown === descriptionIn(renamed)) return renamed;
+
+  const written = firstOf(part, 'DESCRIPTION')!.value;
+  const needsHtml = written.includes('<') && !firstOf(part, 'X-ALT-DESC');
+  const plain = withFirst(renamed, 'DESCRIPTION', escaped(shown));
+  return needsHtml ? withAdded(plain, newProperty('X-ALT-DESC', written, { FMTTYPE: 'text/html' })) : plain;
 }
 
 export interface SimpleField<Value> {
@@ -92,6 +105,19 @@ export const personIn = (line: Property): Person => ({ email: addressOf(line), n
 export const shownAnswer = (attendee: Property | undefined): Answer | 'none' =>
   answers.find((each) => each.toUpperCase() === answerOf(attendee)) ?? 'none';
 
+/** RFC 6638 §3.2.9 */
+export function deliveryOf(person: Property | undefined): 'failed' | 'held' | 'sent' | 'none' {
+  const status = parameterOf(person, 'SCHEDULE-STATUS');
+  if (/^[35]/.test(status)) return 'failed';
+  return status === '' ? 'none' : status.startsWith('1.0') ? 'held' : 'sent';
+}
+
+/** A client that names itself as the agent mails its own invitations, but only if the meeting has an organiser. */
+export const isUntold = ({ organiser }: Meeting, attendee: Property | undefined): boolean =>
+  deliveryOf(attendee) === 'none' &&
+  shownAnswer(attendee) === 'none' &&
+  (organiser === '' || parameterOf(attendee, 'SCHEDULE-AGENT').toUpperCase() !== 'CLIENT');
+
 export function guestsIn(part: Component, organiser: string, areRooms: boolean): Guest[] {
   return propertiesOf(part, 'ATTENDEE')
     .filter((line) => !['', organiser].includes(addressOf(line)))
@@ -100,7 +126,8 @@ export function guestsIn(part: Component, organiser: string, areRooms: boolean):
       ...personIn(line),
       isOptional: /^OPT-/i.test(parameterOf(line, 'ROLE')),
       answer: shownAnswer(line),
-      isUnreachable: /^[35]/.test(parameterOf(line, 'SCHEDULE-STATUS')),
+      isUnreachable: deliveryOf(line) === 'failed',
+      ...(deliveryOf(line) === 'held' && { isHeld: true }),
     }));
 }
 
@@ -161,6 +188,7 @@ export function fieldsOf({ calendar, series, organiser }: Meeting, occurrence: O
     place: simpleFields.place.read(part),
     description: simpleFields.description.read(part),
     link: simpleFields.link.read(part),
+    attachments: attachmentsIn(part),
     guests: guestsIn(part, organiser, false),
     rooms: guestsIn(part, organiser, true),
     reminders: part.components.flatMap((each) => reminderOf(each) ?? []),

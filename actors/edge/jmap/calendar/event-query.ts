@@ -3,7 +3,8 @@ import { z } from 'zod';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { pagesOf } from '../../../../runtime/base/pages.ts';
 import { addressOf, attendeeOf, isCancelled, Meeting } from '../../../delivery/scheduling/meeting.ts';
-import { roleIn } from '../../../delivery/scheduling/stored.ts';
+import { takesProposals } from '../../../delivery/scheduling/propose.ts';
+import { isOwnAddress, roleIn } from '../../../delivery/scheduling/stored.ts';
 import {
   type Component,
   parameterOf,
@@ -23,7 +24,7 @@ import type { Item } from '../../../user-data/collections/protocol.ts';
 import { type Arguments, idText, invalidArguments, parseArguments } from '../call.ts';
 import { holdsEvents } from './collections.ts';
 import type { CollectionContext } from './context.ts';
-import { fieldsOf, guestsIn, personIn, shownAnswer, simpleFields } from './event-fields.ts';
+import { fieldsOf, guestsIn, isUntold, personIn, shownAnswer, simpleFields } from './event-fields.ts';
 import { roomFactsOf } from './event-rooms.ts';
 import { emptyCalendar, eventTimeOf, momentAt, timeText, viewerText, zoneName } from './event-times.ts';
 import { firstInOrder, type Found, matcherOf, SearchIndex } from './search-index.ts';
@@ -194,11 +195,23 @@ export async function getEvent(context: CollectionContext, args: Arguments): Pro
   const fields = fieldsOf(meeting, occurrence);
   const organiser = meeting.organiser === '' ? null : personIn(meeting.organiserLine!);
   const { shown } = listed;
+  const part = occurrence.component;
+  const guests = fields.guests.map((guest) =>
+    shown.mayEdit && isUntold(meeting, attendeeOf(part, guest.email)) ? { ...guest, isUntold: true } : guest,
+  );
+  const mayInvite =
+    shown.mayEdit &&
+    !shown.isCancelled &&
+    guests.some((guest) => guest.isUntold === true || guest.isUnreachable) &&
+    (organiser === null || (await isOwnAddress(context, handle.owner, organiser.email)));
   return {
     event: {
       ...shown,
       ...fields,
       ...(await roomFactsOf(context, handle, meeting, listed, fields.rooms)),
+      guests,
+      mayInvite,
+      mayPropose: shown.mayWrite && !shown.mayEdit && takesProposals(part),
       title: shown.isMasked ? '' : fields.title,
       isPrivate: shown.isPrivate,
       organiser,

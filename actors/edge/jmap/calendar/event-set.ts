@@ -4,24 +4,38 @@
  */
 import { z } from 'zod';
 import { fallback, OperationError, refused } from '../../../../runtime/base/errors.ts';
+import { organisedOf } from '../../../delivery/scheduling/guest-copy.ts';
 import { Meeting } from '../../../delivery/scheduling/meeting.ts';
 import { attendeesMax, digestOf } from '../../../delivery/scheduling/message.ts';
+import { proposeTime } from '../../../delivery/scheduling/propose.ts';
+import { isRoomLine } from '../../../delivery/scheduling/room-requests.ts';
 import { editItems, moveItem, removeItem, saveItem } from '../../../delivery/scheduling/save.ts';
 import { checkedItem, roleIn, untilWritten } from '../../../delivery/scheduling/stored.ts';
 import { parseAddress } from '../../../mail/address.ts';
 import { calendarBytesMax } from '../../../mail/calendar/content-lines.ts';
 import type { Handle } from '../../../user-data/collection-access/home.ts';
 import { getItems, isMasked } from '../../../user-data/collection-access/items.ts';
+import { accountOfMailbox } from '../../../user-data/collection-access/people.ts';
 import { type Arguments, idText, invalidArguments, parseArguments } from '../call.ts';
 import { type CollectionContext, placeOf, requireHandle } from './context.ts';
-import { answerEvent, type Editor, newEvent, noSuchEvent, removeFromEvent, updateEvent } from './event-edit.ts';
-import { answers } from './event-fields.ts';
+import {
+  answerEvent,
+  type Editor,
+  inviteAgain,
+  newEvent,
+  noSuchEvent,
+  removeFromEvent,
+  requireGuest,
+  updateEvent,
+} from './event-edit.ts';
+import { answers, deliveryOf } from './event-fields.ts';
 import { eventRef } from './event-query.ts';
 import { withFreeDates } from './event-rooms.ts';
-import { timeText, zoneName } from './event-times.ts';
+import { proposedSpan, timeText, zoneName } from './event-times.ts';
 import { reverted } from './event-undo.ts';
 import { frequencies, weekdays } from './repetition.ts';
-import type { EventAction, EventChange, EventFields, EventRef } from './shapes.ts';
+import { occurrenceIn } from './series-edit.ts';
+import type { EventAction, EventChange, EventFields, EventRef, Told } from './shapes.ts';
 
 const text = z.string().max(calendarBytesMax).trim();
 const guests = z
@@ -49,6 +63,12 @@ const reminder = z.object({
   by: z.enum(['notification', 'mail']),
   minutesBefore: z.int().min(-9_999_999).max(9_999_999),
 });
+const attachment = z.object({
+  name: z.string().max(1_000).default(''),
+  type: z.string().max(1_000).default(''),
+  url: text.nullable().default(null),
+  data: z.base64().nullable().default(null),
+});
 const fields = z
   .object({
     title: text,
@@ -56,6 +76,7 @@ const fields = z
     place: text,
     description: text,
     link: text,
+    attachments: z.array(attachment).max(1_000),
     guests,
     rooms: guests,
     reminders: z.array(reminder).max(100),
@@ -65,9 +86,12 @@ const fields = z
   })
   .partial();
 
-const selection = z.strictObject({ ref: eventRef, scope: z.enum(['this', 'following', 'all']) });
+export const proposalArguments = z.object({ time, comment: z.string().max(2_000).trim().default('') });
+
+const notice = z.strictObject({ sendsNoMail: z.boolean().default(false) });
+const selection = notice.extend({ ref: eventRef, scope: z.enum(['this', 'following', 'all']) });
 const actions = z.discriminatedUnion('action', [
-  z.strictObject({
+  notice.extend({
     action: z.literal('create'),
     collectionId: idText,
     uid: z.string().regex(/^[!-~]{1,255}$/),
@@ -77,6 +101,8 @@ const actions = z.discriminatedUnion('action', [
   selection.extend({ action: z.literal('remove') }),
   selection.extend({ action: z.literal('answer'), answer: z.enum(answers) }),
   z.strictObject({ action: z.literal('bookFreeDates'), ref: eventRef }),
+  z.strictObject({ action: z.literal('invite'), ref: eventRef }),
+  z.strictObject({ action: z.literal('propose'), ref: eventRef, ...proposalArguments.shape }),
   z.strictObject({ action: z.literal('undo'), undo: z.string() }),
 ]);
 
@@ -87,10 +113,18 @@ const step = z.strictObject({
   movedFrom: idText.optional(),
   before: z.string().nullable(),
   after: z.string().nullable(),
+  sendsNoMail: z.boolean().optional(),
 });
 
 type Step = z.output<typeof step>;
 type Action<Name> = Extract<EventAction, { action: Name }>;
+
+/** The context of one attempt. */
+interface Writing extends CollectionContext {
+  readonly sendsNoMail: boolean;
+  /** Collects the outcome of each write. */
+  readonly told: Told[];
+}
 
 /** An item as it was read. If it does not exist, it has no tag and an empty meeting. */
 interface Stored {
@@ -115,9 +149,10 @@ const stepOf = ({ handle, name, meeting }: Stored, after: Meeting): Step => ({
   after: textOf(after),
 });
 
-function changeOf(ref: EventRef | null, ...steps: Step[]): EventChange {
+function changeOf({ sendsNoMail }: Writing, ref: EventRef | null, ...steps: Step[]): EventChange {
   const hasChanged = steps.some(({ before, after, movedFrom }) => before !== after || movedFrom !== undefined);
-  return { ref, undo: hasChanged ? JSON.stringify(steps) : null, conflicts: [] };
+  const token = JSON.stringify(sendsNoMail ? steps.map((each) => ({ ...each, sendsNoMail })) : steps);
+  return { ref, undo: hasChanged ? token : null, conflicts: [] };
 }
 
 async function writableCalendar(context: CollectionContext, id: string): Promise<Handle> {
@@ -141,17 +176,24 @@ async function editorOf(context: CollectionContext, { owner }: Handle, meeting: 
   return { owner, role: await roleIn(context, owner, meeting), nowMs: context.clock.nowMs() };
 }
 
+/** A room gets no message, and the page reports its answer by itself. */
+function withoutRooms({ notified, untold }: Told, meetings: readonly Meeting[]): Told {
+  const attendees = meetings.flatMap((meeting) => [...meeting.attendees]);
+  const rooms = new Set(attendees.flatMap(([address, line]) => (isRoomLine(line) ? address : [])));
+  const isPerson = (address: string): boolean => !rooms.has(address);
+  return { notified: notified.filter(isPerson), untold: untold.filter(isPerson) };
+}
+
 /** An empty meeting removes the item. @throws {OperationError} `itemChanged` */
-async function store(
-  context: CollectionContext,
-  { handle, name, etag, meeting }: Stored,
-  next: Meeting,
-): Promise<void> {
+async function store(context: Writing, { handle, name, etag, meeting }: Stored, next: Meeting): Promise<void> {
   if (textOf(next) === textOf(meeting)) return;
 
   await context.call.recheck();
-  const target = { ...placeOf(context, handle, name), ifEtag: etag };
-  await (next.isEmpty ? removeItem(context, target) : saveItem(context, { ...target, text: next.text }));
+  const target = { ...placeOf(context, handle, name), ifEtag: etag, sendsNoMail: context.sendsNoMail };
+  const { told } = await (next.isEmpty
+    ? removeItem(context, target)
+    : saveItem(context, { ...target, text: next.text }));
+  context.told.push(withoutRooms(told, [meeting, next]));
 }
 
 /** Runs `takeBack` if `work` is refused. After a transient error, the work may have been done. */
@@ -174,7 +216,7 @@ function requireUnmasked(handle: Handle, meeting: Meeting): void {
 }
 
 /** Moves first, because a change of a meeting sends messages that cannot be taken back. */
-async function storeIn(context: CollectionContext, handle: Handle, stored: Stored, next: Meeting): Promise<void> {
+async function storeIn(context: Writing, handle: Handle, stored: Stored, next: Meeting): Promise<void> {
   if (handle.name === stored.handle.name) return await store(context, stored, next);
 
   requireUnmasked(handle, stored.meeting);
@@ -196,22 +238,24 @@ async function storeIn(context: CollectionContext, handle: Handle, stored: Store
 const isSameAccount = (one: Handle, other: Handle): boolean => one.owner.accountId === other.owner.accountId;
 
 /** Stores all versions or none. They must belong to one account. */
-async function storeTogether(context: CollectionContext, versions: readonly Version[]): Promise<void> {
+async function storeTogether(context: Writing, versions: readonly Version[]): Promise<void> {
   const edits = versions
     .filter(({ stored, next }) => textOf(next) !== textOf(stored.meeting))
     .map(({ stored, next }) => ({
       ...placeOf(context, stored.handle, stored.name),
       ifEtag: stored.etag,
       text: textOf(next),
+      sendsNoMail: context.sendsNoMail,
     }));
 
   await context.call.recheck();
-  await editItems(context, edits);
+  const meetings = versions.flatMap(({ stored, next }) => [stored.meeting, next]);
+  context.told.push(withoutRooms((await editItems(context, edits)).told, meetings));
 }
 
 /** Is one write within an account. Between accounts the later part goes first, so that an interruption loses no occurrence. */
 async function storeSplit(
-  context: CollectionContext,
+  context: Writing,
   stored: Stored,
   head: Meeting,
   handle: Handle,
@@ -256,7 +300,7 @@ function checkGuests({ guests: people = [], rooms = [] }: Partial<EventFields>, 
   }
 }
 
-async function create(context: CollectionContext, action: Action<'create'>): Promise<EventChange> {
+async function create(context: Writing, action: Action<'create'>): Promise<EventChange> {
   const handle = await writableCalendar(context, action.collectionId);
   const stored = await read(context, handle, `${digestOf(action.uid)}.ics`);
   checkGuests(action.fields, nothing);
@@ -264,18 +308,21 @@ async function create(context: CollectionContext, action: Action<'create'>): Pro
   if (stored.etag === null) await store(context, stored, meeting);
 
   const ref = { collectionId: handle.name, name: stored.name, recurrenceId: key };
-  return changeOf(ref, { ...stepOf(stored, meeting), before: null });
+  return changeOf(context, ref, { ...stepOf(stored, meeting), before: null });
 }
 
-async function change(
-  context: CollectionContext,
-  action: Action<'update' | 'remove' | 'answer'>,
-): Promise<EventChange> {
+async function change(context: Writing, action: Action<'update' | 'remove' | 'answer'>): Promise<EventChange> {
   const { ref, scope } = action;
   const stored = await read(context, await writableCalendar(context, ref.collectionId), ref.name);
   if (stored.etag === null) throw noSuchEvent();
 
   const editor = await editorOf(context, stored.handle, stored.meeting);
+  // Scheduling ignores a meeting in which the owner has no part, such as one that was imported with an earlier address.
+  if (editor.role === null) {
+    const untold = [...stored.meeting.attendees.keys()].filter((each) => each !== editor.owner.address);
+    context.told.push(withoutRooms({ notified: [], untold }, [stored.meeting]));
+  }
+
   const chosen = { meeting: stored.meeting, key: ref.recurrenceId, scope };
   if (action.action !== 'update') {
     const next =
@@ -283,7 +330,7 @@ async function change(
         ? answerEvent(chosen, action.answer, editor)
         : (removeFromEvent(chosen, editor) ?? nothing);
     await store(context, stored, next);
-    return changeOf(action.action === 'answer' ? ref : null, stepOf(stored, next));
+    return changeOf(context, action.action === 'answer' ? ref : null, stepOf(stored, next));
   }
 
   const collectionId = action.moveTo ?? ref.collectionId;
@@ -297,25 +344,50 @@ async function change(
 
   if (head !== undefined) {
     const added = await storeSplit(context, stored, head, target, meeting);
-    return changeOf({ collectionId, name: added.name, recurrenceId: key }, stepOf(stored, head), added);
+    return changeOf(context, { collectionId, name: added.name, recurrenceId: key }, stepOf(stored, head), added);
   }
 
   await storeIn(context, target, stored, meeting);
   const done = { ...stepOf(stored, meeting), collectionId, ...(moves && { movedFrom: ref.collectionId }) };
-  return changeOf({ collectionId, name: ref.name, recurrenceId: key }, done);
+  return changeOf(context, { collectionId, name: ref.name, recurrenceId: key }, done);
 }
 
-async function bookFreeDates(context: CollectionContext, { ref }: Action<'bookFreeDates'>): Promise<EventChange> {
+async function invite(context: Writing, { ref }: Action<'invite'>): Promise<EventChange> {
+  const stored = await read(context, await writableCalendar(context, ref.collectionId), ref.name);
+  if (stored.etag === null) throw noSuchEvent();
+
+  await store(context, stored, inviteAgain(stored.meeting, await editorOf(context, stored.handle, stored.meeting)));
+  return changeOf(context, ref);
+}
+
+async function propose(context: Writing, action: Action<'propose'>): Promise<EventChange> {
+  const { ref, comment = '' } = action;
+  const { handle, meeting: copy } = await read(context, await writableCalendar(context, ref.collectionId), ref.name);
+  const meeting = organisedOf(copy);
+  const occurrence = occurrenceIn(meeting, ref.recurrenceId);
+  const account = await accountOfMailbox(context, handle.owner.mailboxId);
+  if (occurrence === null || account === null) throw noSuchEvent();
+
+  const sender = requireGuest(await editorOf(context, handle, meeting));
+  const sentBy = handle.viewer === 'owner' ? undefined : context.user.address;
+  const proposed = proposedSpan(meeting.series, occurrence, action.time);
+  await context.call.recheck();
+  await proposeTime(context, { account, sender, sentBy, meeting, occurrence, proposed, comment });
+  context.told.push({ notified: [meeting.organiser], untold: [] });
+  return changeOf(context, ref);
+}
+
+async function bookFreeDates(context: Writing, { ref }: Action<'bookFreeDates'>): Promise<EventChange> {
   const stored = await read(context, await writableCalendar(context, ref.collectionId), ref.name);
   if (stored.etag === null) throw noSuchEvent();
 
   const editor = await editorOf(context, stored.handle, stored.meeting);
   await store(context, stored, withFreeDates(stored.meeting, editor));
-  return changeOf(ref);
+  return changeOf(context, ref);
 }
 
 /** Checks all steps before it writes. After an interruption, the same token completes it. */
-async function undo(context: CollectionContext, steps: readonly Step[]): Promise<EventChange> {
+async function undo(context: Writing, steps: readonly Step[]): Promise<EventChange> {
   const versions: (Version & { readonly origin: Handle })[] = [];
   for (const { collectionId, name, movedFrom, before, after } of steps) {
     const stored = await read(context, await writableCalendar(context, collectionId), name);
@@ -331,7 +403,7 @@ async function undo(context: CollectionContext, steps: readonly Step[]): Promise
   // The later part of a split releases the rooms before the earlier part takes them again.
   if (isOneWrite) await storeTogether(context, versions.toReversed());
   else for (const { origin, stored, next } of versions) await storeIn(context, origin, stored, next);
-  return changeOf(null);
+  return changeOf(context, null);
 }
 
 function stepsOf(token: string): Step[] {
@@ -345,12 +417,35 @@ function stepsOf(token: string): Step[] {
   }
 }
 
+/** Joins the outcomes of the writes. The item's statuses show which messages have been refused or held so far. */
+async function toldOf(context: Writing, item: Pick<EventRef, 'collectionId' | 'name'> | undefined): Promise<Told> {
+  const sent = new Set(context.told.flatMap(({ notified }) => notified));
+  const untold = [...new Set(context.told.flatMap((each) => each.untold))].filter((each) => !sent.has(each));
+  const readAgain = async ({ collectionId, name }: NonNullable<typeof item>): Promise<Stored> =>
+    await read(context, await requireHandle(context, 'calendar', collectionId), name);
+  // The change is stored, so a failure here must not report it as refused.
+  const stored = item && sent.size > 0 ? await readAgain(item).catch(fallback(null)) : null;
+
+  const { attendees, organiser, organiserLine } = stored?.meeting ?? nothing;
+  const stateOf = (address: string) => deliveryOf(address === organiser ? organiserLine : attendees.get(address));
+  const { failed = [], held = [] } = Object.groupBy(sent, stateOf);
+  return { notified: [...sent].filter((each) => !failed.includes(each) && !held.includes(each)), untold, failed, held };
+}
+
 export async function setEvent(context: CollectionContext, args: Arguments): Promise<EventChange> {
   const action = parseArguments(actions, args) as EventAction;
   const subject = `Event/set ${context.user.mailboxId} ${'ref' in action ? action.ref.name : ''}`;
-  return await untilWritten(context, subject, () => {
-    if (action.action === 'bookFreeDates') return bookFreeDates(context, action);
-    if (action.action === 'undo') return undo(context, stepsOf(action.undo));
-    return action.action === 'create' ? create(context, action) : change(context, action);
+  const steps = action.action === 'undo' ? stepsOf(action.undo) : [];
+  const sendsNoMail = action.sendsNoMail ?? steps[0]?.sendsNoMail ?? false;
+  const writing: Writing = { ...context, sendsNoMail, told: [] };
+  const result = await untilWritten(context, subject, () => {
+    if (action.action === 'undo') return undo(writing, steps);
+    if (action.action === 'bookFreeDates') return bookFreeDates(writing, action);
+    if (action.action === 'invite') return invite(writing, action);
+    if (action.action === 'propose') return propose(writing, action);
+    return action.action === 'create' ? create(writing, action) : change(writing, action);
   });
+
+  const item = action.action === 'propose' ? undefined : (result.ref ?? ('ref' in action ? action.ref : steps[0]));
+  return { ...result, told: await toldOf(writing, item) };
 }

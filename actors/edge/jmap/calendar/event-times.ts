@@ -110,6 +110,14 @@ export function spanOf(series: Series, time: EventTime, former?: Moment): Span {
   return { start, end };
 }
 
+/** Returns a guest's proposal in the zone of the meeting, which the organiser reads best. */
+export function proposedSpan(series: Series, { start: like }: Span, time: EventTime): Span {
+  const { start, end } = spanOf(series, time);
+  return like.isDate || start.isDate
+    ? { start, end }
+    : { start: series.aligned(start, like), end: series.aligned(end, like) };
+}
+
 export function withMoment(series: Series, part: Component, name: string, moment: Moment): Component {
   // Only UTC can name the second pass of an hour that the end of summer time repeats.
   const isClear = series.atWallTime(moment, moment.wallMs).ms === moment.ms;

@@ -70,10 +70,14 @@ export function occurrenceIn({ calendar, series }: Meeting, key: Key): Occurrenc
   return { component: master, start, end, recurrenceId: null, startMs: keyOf(start), endMs: keyOf(end) };
 }
 
-/** Yields the starts that DTSTART and the rule give, in order. */
-function* ruledStarts(meeting: Meeting): Generator<Moment> {
+/** Yields the occurrences that DTSTART and the rule give, in order. Null says that the rule takes too long. */
+function eachRuled(meeting: Meeting): Iterable<Occurrence | null> {
   const bare = mapParts(meeting, (part, key) => (key === null ? withoutProperties(part, 'RDATE', 'EXDATE') : null));
-  for (const each of eachOccurrence(bare.series, allTime, null)) {
+  return eachOccurrence(bare.series, allTime, null);
+}
+
+function* ruledStarts(meeting: Meeting): Generator<Moment> {
+  for (const each of eachRuled(meeting)) {
     if (each === null) throw tooComplex();
     yield each.start;
   }
@@ -164,6 +168,21 @@ export function split(entire: Meeting, at: number): { head: Meeting; tail: Meeti
     return count ? withRuleParts(moved, { COUNT: count - headCount }) : moved;
   });
   return hasOccurrence(head) ? { head, tail, headCount } : null;
+}
+
+/** Outlook reads a COUNT of at most three digits (MS-OXCICAL §2.1.3.2.2), so a larger one becomes the last date. */
+export function withShortCount(meeting: Meeting): Meeting {
+  const { series } = meeting;
+  const { master } = series;
+  if (!master || (ruleOf(master)?.count ?? 0) <= 999 || repetitionIn(series) === 'notUnderstood') return meeting;
+
+  let last: Moment | undefined;
+  for (const each of eachRuled(meeting)) {
+    if (each === null) return meeting;
+    last = each.start;
+  }
+  const changes = { COUNT: null, UNTIL: untilText(series, last!, last!.wallMs) };
+  return mapParts(meeting, (part) => (part === master ? withRuleParts(part, changes) : part));
 }
 
 const timeOfDay = ({ wallMs }: Moment): number => wallMs - midnightOf(wallMs);
@@ -275,8 +294,12 @@ export function withRepetition({ meeting, key }: Edited, repetition: Repetition 
     former !== null &&
     former !== 'notUnderstood' &&
     JSON.stringify(patternOf(former, likeMs)) === JSON.stringify(pattern);
+  // Without WKST, RFC 5545 starts a week on Monday, and Outlook on Sunday.
+  const skipsWeeks = repetition.frequency === 'weekly' && repetition.interval > 1;
+  const hasWeekStart = keepsPattern && /WKST=/i.test(textOf(master, 'RRULE'));
   let part = withRuleParts(keepsPattern ? master : withoutProperties(master, 'RRULE', 'RDATE', 'EXRULE'), {
     ...(!keepsPattern && pattern),
+    ...(skipsWeeks && !hasWeekStart && { WKST: 'MO' }),
     COUNT: untilMs === null ? repetition.count : null,
     UNTIL: untilMs === null ? null : untilText(series, start, untilMs),
   });

@@ -46,12 +46,28 @@ export interface Guest extends Person {
   readonly answer?: Answer | 'none';
   /** Set by the server, if the invitation could not be delivered. */
   readonly isUnreachable?: boolean;
+  /** Set by the server, if the invitation waits for a review. */
+  readonly isHeld?: boolean;
+  /** Set by `Event/get` for a user who may edit the event, if this server has sent the guest nothing, and has no answer. */
+  readonly isUntold?: boolean;
 }
 
 export interface Reminder {
   readonly by: 'notification' | 'mail';
   /** Before the start, which is midnight for an all-day event. Negative if after it. */
   readonly minutesBefore: number;
+}
+
+/** A linked or an embedded file. With neither `url` nor `data`, it is at a place that a page cannot open, such as a `cid:` URL. */
+export interface Attachment {
+  /** Can be empty. */
+  readonly name: string;
+  /** The media type that its author claims, or ''. Never render the file by it. */
+  readonly type: string;
+  /** HTTP or HTTPS. */
+  readonly url: string | null;
+  /** Base64. */
+  readonly data: string | null;
 }
 
 export interface EventTime {
@@ -86,6 +102,8 @@ export interface EventFields {
   readonly description: string;
   /** Any text: check its scheme before you link it. */
   readonly link: string;
+  /** A node of release 0.3.0 leaves it out. */
+  readonly attachments?: readonly Attachment[];
   /** Without the organiser. */
   readonly guests: readonly Guest[];
   readonly rooms: readonly Guest[];
@@ -132,6 +150,15 @@ export interface EventDetails extends EventOccurrence, EventFields {
   readonly organiser: Person | null;
   /** A room has declined the series, and has not been asked for its free dates. */
   readonly mayBookFreeDates: boolean;
+  /** The viewer may propose another time. */
+  readonly mayPropose?: boolean;
+  /** A guest lacks the invitation, and the viewer may send it. */
+  readonly mayInvite?: boolean;
+}
+
+export interface Proposal {
+  readonly time: EventTime;
+  readonly comment?: string;
 }
 
 export type Scope = 'this' | 'following' | 'all';
@@ -139,7 +166,12 @@ export type Scope = 'this' | 'following' | 'all';
 /** Opaque. It holds all that an Undo needs, so any node can run it. */
 export type UndoToken = string;
 
-export type EventAction =
+export type EventAction = EventRequest & {
+  /** Sends no message, and neither does the Undo. The calendars of colleagues and rooms still follow. */
+  readonly sendsNoMail?: boolean;
+};
+
+type EventRequest =
   /** Repeating it with the same `uid`, such as a UUID, creates no second event. */
   | {
       readonly action: 'create';
@@ -164,16 +196,32 @@ export type EventAction =
   | { readonly action: 'answer'; readonly ref: EventRef; readonly scope: Scope; readonly answer: Answer }
   /** Asks the rooms that have declined a series to take the dates on which they are free. It has no Undo. */
   | { readonly action: 'bookFreeDates'; readonly ref: EventRef }
+  /** Sends the invitation to the guests with `isUntold` or `isUnreachable`. */
+  | { readonly action: 'invite'; readonly ref: EventRef }
+  /** Mails the organiser a proposal for this occurrence. It changes no calendar. */
+  | ({ readonly action: 'propose'; readonly ref: EventRef } & Proposal)
   /** Keeps later changes of other fields. It is refused with `cannotUndo` if the same field has changed again. */
   | { readonly action: 'undo'; readonly undo: UndoToken };
 
 export type Conflict = {
-  [Field in keyof EventFields]: {
+  [Field in keyof EventFields]-?: {
     readonly field: Field;
     readonly mine: EventFields[Field];
     readonly theirs: EventFields[Field];
   };
 }[keyof EventFields];
+
+/** The addresses that a change concerns. Each is in one list. */
+export interface Told {
+  /** A message is on its way to them. */
+  readonly notified: readonly string[];
+  /** They get no message. */
+  readonly untold: readonly string[];
+  /** Their message was refused. A later refusal, or that of a cancellation, is reported by mail. */
+  readonly failed?: readonly string[];
+  /** Their message waits for a review. */
+  readonly held?: readonly string[];
+}
 
 export interface EventChange {
   /** The occurrence afterwards. Null after a removal or an Undo. */
@@ -182,6 +230,7 @@ export interface EventChange {
   readonly undo: UndoToken | null;
   /** With any, nothing was saved. Send the change again with `theirs` in `base` and the user's choice in `fields`. */
   readonly conflicts: readonly Conflict[];
+  readonly told?: Told;
 }
 
 export interface EventList {

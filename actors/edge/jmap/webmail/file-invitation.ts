@@ -27,6 +27,8 @@ export interface FiledInvitation {
 const schema = invitationArguments.required({ reply: true }).extend({
   /** The From address of the message. */
   author: z.string().max(1_000).default(''),
+  /** Replaces an event that the calendar has from another organiser. */
+  takesOver: z.boolean().default(false),
 });
 
 /** An answer in the name of another person does not belong in the user's calendar. */
@@ -40,7 +42,7 @@ async function mayFile({ services, options, caller }: Call, mailboxId: string, a
 }
 
 export async function fileInvitation(call: Call, given: Arguments): Promise<FiledInvitation> {
-  const { accountId, blobId, type, reply, author } = parseArguments(schema, given);
+  const { accountId, blobId, type, reply, author, takesOver } = parseArguments(schema, given);
   const account = await call.account(accountId);
   const calendar = await readCalendar(call, account, blobId, type);
   // Stored as an invitation, the added dates would replace their series.
@@ -49,7 +51,12 @@ export async function fileInvitation(call: Call, given: Arguments): Promise<File
     isFileable && (await mayFile(call, account.mailboxId, reply.email)) ? meetingsToAnswer(calendar) : [];
 
   const context = { ...call.services, options: call.options };
-  const answering = { account: call.caller.facts, address: reply.email, answer: reply.answer };
+  const answering = {
+    account: call.caller.facts,
+    address: reply.email,
+    answer: reply.answer,
+    takesOver,
+  };
   let problem: string | null = null;
   const settled = new Set<string>();
   for (const meeting of meetings.map((each) => new Meeting(each))) {

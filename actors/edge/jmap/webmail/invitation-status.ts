@@ -2,17 +2,17 @@
 import { z } from 'zod';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { type Standing, standingOf } from '../../../delivery/scheduling/answer.ts';
-import { isCancelled, Meeting } from '../../../delivery/scheduling/meeting.ts';
+import type { Meeting } from '../../../delivery/scheduling/meeting.ts';
+import { takesProposals } from '../../../delivery/scheduling/propose.ts';
 import { textOf } from '../../../mail/calendar/content-lines.ts';
-import { meetingsToAnswer, withOneUid } from '../../../mail/calendar/invitation.ts';
-import { instantOf, type Occurrence, occurrencesOf } from '../../../mail/calendar/occurrences.ts';
-import { entriesOf } from '../../../mail/calendar/text.ts';
 import { isInbox, storedHomeOf } from '../../../user-data/collection-access/home.ts';
 import { transparency } from '../../../user-data/collection-access/properties.ts';
 import type { CollectionContext } from '../calendar/context.ts';
+import { eventTimeOf, viewerText } from '../calendar/event-times.ts';
 import type { EventList, EventOccurrence } from '../calendar/shapes.ts';
-import { type Arguments, idText, invalidArguments, parseArguments } from '../call.ts';
-import { invitationArguments, readCalendar } from './invitation.ts';
+import { type Arguments, invalidArguments, parseArguments } from '../call.ts';
+import { decide, type Offer } from './invitation-offer.ts';
+import { mailedArguments, readMailed, shownOccurrence } from './mailed-meeting.ts';
 import { callMethod } from './suggestions.ts';
 
 export interface DayEntry {
@@ -36,6 +36,9 @@ export interface InvitationDay {
 
 export interface InvitationStatus extends Standing {
   readonly day: InvitationDay | null;
+  readonly offer?: Offer | null;
+  /** The time for which `Invitation/propose` would propose another, in the viewer's zone. Null if it takes no proposal. */
+  readonly proposable?: Pick<EventOccurrence, 'start' | 'end' | 'isAllDay' | 'isRepeating'> | null;
 }
 
 const entriesMax = 8;
@@ -44,25 +47,9 @@ const titleLengthMax = 200;
 const comparedMsMax = 31 * dayMs;
 const ranks = { invited: 0, conflict: 1, other: 2 } as const;
 
-const schema = invitationArguments.pick({ blobId: true, type: true }).extend({
-  /** The account that has the message, which can be a shared one. */
-  fromAccountId: idText,
-  timeZone: z.string().max(100),
-});
+const schema = mailedArguments.extend({ timeZone: z.string().max(100) });
 
 const dateOf = (wallMs: number): string => new Date(wallMs).toISOString().slice(0, 10);
-
-function shownOccurrence({ calendar, series, parts }: Meeting, nowMs: number, zone: string): Occurrence | undefined {
-  const [first] = parts.values();
-  const start = first?.name === 'VEVENT' ? series.startOf(first) : null;
-  if (start === null) return undefined;
-
-  const firstFrom = (startMs: number): Occurrence | undefined =>
-    occurrencesOf(calendar, { startMs, endMs: startMs + 366 * dayMs }, zone).occurrences.find(
-      ({ component }) => component === first || !isCancelled(component),
-    );
-  return firstFrom(Math.max(nowMs, instantOf(start, zone))) ?? firstFrom(instantOf(start, zone));
-}
 
 /** The calendars that count for the user's busy times (RFC 6638 §9.1). */
 async function blockingCalendars(context: CollectionContext): Promise<string[]> {
@@ -117,18 +104,35 @@ async function dayOf(context: CollectionContext, meeting: Meeting, timeZone: str
   };
 }
 
+function proposableIn(
+  meeting: Meeting,
+  nowMs: number,
+  timeZone: string,
+): NonNullable<InvitationStatus['proposable']> | null {
+  const occurrence = shownOccurrence(meeting, nowMs, timeZone);
+  if (!occurrence || meeting.uid === '' || !takesProposals(occurrence.component)) return null;
+
+  const { start, end, isAllDay } = eventTimeOf(occurrence);
+  const local = (ms: number): string => viewerText(meeting.series.zones, timeZone, ms);
+  const span = isAllDay ? { start, end } : { start: local(occurrence.startMs), end: local(occurrence.endMs) };
+  return { ...span, isAllDay, isRepeating: occurrence.recurrenceId !== null };
+}
+
 export async function invitationStatus(context: CollectionContext, given: Arguments): Promise<InvitationStatus> {
   const { call, user } = context;
-  const { fromAccountId, blobId, type, timeZone } = parseArguments(schema, given);
-  const calendar = await readCalendar(call, await call.account(fromAccountId), blobId, type);
-  const first = calendar && entriesOf(calendar)[0];
-  if (!first) throw invalidArguments('The file has no event, or exceeds 1 MiB.');
-
-  const meeting = new Meeting(meetingsToAnswer(calendar)[0] ?? withOneUid(calendar, textOf(first, 'UID')));
+  const { timeZone, ...args } = parseArguments(schema, given);
+  const mailed = await readMailed(context, args);
+  const meeting = mailed.message;
   if (meeting.series.zones.instantOf(timeZone, 0) === null)
     throw invalidArguments(`The time zone "${timeZone}" is unknown. Use a name such as Europe/Berlin.`);
 
   const { latest, ...standing } = await standingOf(context, user, meeting);
   await call.pause();
-  return { ...standing, day: await dayOf(context, latest, timeZone) };
+  return {
+    ...standing,
+    // The organiser decides a proposal by the conflicts at the proposed time.
+    day: await dayOf(context, mailed.method === 'COUNTER' ? meeting : latest, timeZone),
+    offer: (await decide(context, mailed))?.offer ?? null,
+    proposable: proposableIn(meeting, context.clock.nowMs(), timeZone),
+  };
 }

@@ -36,3 +36,8 @@ void test('any event has a subject of one short line', () => {
     { seed: 1, numRuns: 300 },
   );
 });
+
+void test('the subject of a running series names its next date', () => {
+  const lines = ['SUMMARY:Weekly', 'DTSTART:20190102T100000Z', 'RRULE:FREQ=WEEKLY', 'DTSTAMP:20300506T120000Z'];
+  assert.equal(words('REQUEST', ...lines).subject, 'Updated invitation: Weekly (Wed, 8 May 2030)');
+});

@@ -225,6 +225,9 @@ function callsWith(ids: Ids, accountId: string, other: string): Record<string, o
   add('Invitation/file', ...blobIds.map((blobId) => ({ blobId, reply })));
   const files = blobIds.map((blobId) => ({ blobId, fromAccountId: world.ann.accountId }));
   add('Invitation/status', ...files.map((file) => ({ ...file, timeZone: 'UTC' })));
+  add('Invitation/apply', ...files);
+  const proposed = { start: '2027-03-01', end: '2027-03-02', timeZone: null, isAllDay: true };
+  add('Invitation/propose', ...files.map((file) => ({ ...file, time: proposed, email: 'ann@example.org' })));
   add('Attachment/file', ...files.map((file) => ({ ...file, type: 'calendar' })));
   add('Recipient/query', { text: 'top' });
   add('Sender/query', { text: 'top' }, { text: 'cy' });

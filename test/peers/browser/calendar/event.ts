@@ -1,5 +1,6 @@
 /** An event's details, its editor, and Find a time. */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
+import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { onlyInLongRun } from '../../../support/long-run.ts';
@@ -15,6 +16,9 @@ const context = { timezoneId: 'Europe/Berlin' };
 
 export async function run(t: TestContext, world: World): Promise<void> {
   await t.test('keeps typed text, the edit of another device and an unknown rule', (part) => editing(part, world));
+  await t.test('attaches files, says who is told, and takes the time that a guest proposes', (part) =>
+    proposing(part, world),
+  );
   await t.test('finds a time, shows answers, and reports a room that declines', onlyInLongRun, (part) =>
     meeting(part, world),
   );
@@ -180,6 +184,62 @@ async function meeting(t: TestContext, world: World): Promise<void> {
   await eventIn(page, 'Launch plan').press('Shift+ArrowDown');
   await page.keyboard.press('Enter');
   await shows('The room is not booked');
+}
+
+async function proposing(t: TestContext, world: World): Promise<void> {
+  const { page, tab, address, dialog, field, click, shows, hasState, save, create, invite } = await start(t, world);
+  const guest = await start(t, world);
+  const toast = (on: Page, words: string) => on.locator('.toast', { hasText: words }).waitFor();
+  const attach = (name: string, content: string) =>
+    dialog.locator('input[type=file]').setInputFiles({ name, mimeType: 'text/html', buffer: Buffer.from(content) });
+
+  await create('Audit');
+  await invite(guest.address);
+  await invite('zoe@example.net');
+  await attach('large.html', 'x'.repeat(600_000));
+  await shows('“large.html” does not fit.');
+  await attach('plan.html', '<script>alert(1)</script>');
+  await click('Attach a link');
+  await field('Web address').fill('https://files.example.net/agenda');
+  await field('Name (optional)').fill('Agenda');
+  await click('Attach');
+  await field('Notify guests').uncheck();
+  await checkView(tab, 'event-attachments');
+  await save();
+  await toast(page, `No message goes to ${guest.address} and zoe@example.net.`);
+
+  await eventIn(page, 'Audit').click();
+  await hasState('zoe@', 'Not notified');
+  await checkView(tab, 'event-untold');
+  await click('Send invitation');
+  await toast(page, 'A message goes to zoe@example.net.');
+
+  await eventIn(guest.page, 'Audit').click();
+  const link = guest.dialog.getByRole('link', { name: 'Agenda' });
+  equal(await link.getAttribute('href'), 'https://files.example.net/agenda');
+  const [download] = await Promise.all([guest.page.waitForEvent('download'), guest.click('plan.html')]);
+  equal(await text(await download.createReadStream()), '<script>alert(1)</script>');
+  await guest.click('Maybe');
+  await guest.shows(`A message goes to ${address}.`);
+  await checkView(guest.tab, 'event-answered');
+  await guest.click('Propose a time');
+  await guest.field('Start').fill('2038-03-11T15:00');
+  await checkView(guest.tab, 'event-propose');
+  await guest.click('Send proposal');
+  await toast(guest.page, 'Proposal sent');
+
+  await page.goto(`${world.origin}/mail`);
+  await page.getByText('New time proposed: Audit').first().click();
+  const take = page.getByRole('button', { name: 'Accept this time' });
+  await take.waitFor();
+  await checkView(tab, 'event-proposal');
+  await take.click();
+  await page.getByText('The meeting has this time now.').waitFor();
+
+  await eventIn(guest.page, 'Audit').filter({ hasText: '15:00' }).press('Delete');
+  await guest.shows('Tell the organiser that I decline');
+  await guest.click('Delete');
+  await toast(guest.page, `A message goes to ${address}.`);
 }
 
 async function series(t: TestContext, world: World): Promise<void> {

@@ -2,7 +2,7 @@
 import { doesNotMatch, equal, match } from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Page } from 'playwright-core';
-import { calendar, hour, type Lines, people } from '../../../actors/delivery/scheduling/meetings.ts';
+import { calendar, guest, hour, type Lines, people } from '../../../actors/delivery/scheduling/meetings.ts';
 import { isLongRun } from '../../../support/long-run.ts';
 import { until } from '../../../support/smtp-until.ts';
 import { checkView, type World } from '../webmail/world.ts';
@@ -102,10 +102,55 @@ export async function run(t: TestContext, world: World): Promise<void> {
     await other.getByRole('heading', { name: 'Cy Moreau' }).waitFor();
   });
 
+  await t.test('the card proposes a time, takes a new organiser, removes an event and adds a guest', (part) =>
+    deciding(part, world),
+  );
+
   if (isLongRun)
     await t.test('the page mails the reply in a shared mailbox and with calendars off', (part) =>
       withoutFiling(part, world),
     );
+}
+
+async function deciding(t: TestContext, world: World): Promise<void> {
+  const { page, tab, address, add, jmap } = await world.newUser(t, { path: null });
+  const time = { start: '2099-05-08T10:00:00', end: '2099-05-08T11:00:00', timeZone: 'Europe/Berlin', isAllDay: false };
+  const fields = { title: 'Jury', time, guests: [{ email: 'dee@example.net' }] };
+  await jmap.call('Event/set', { action: 'create', collectionId: 'default', uid: 'jury', fields, sendsNoMail: true });
+  const message = (method: string, subject: string, uid: string, ...lines: Lines) =>
+    mail(address, subject, [`text/calendar; method=${method}`, calendar(uid, lines)]);
+  const later = [hour('05T10'), people('heir@studio.example', address)];
+  await add([
+    invitation(address, 'Tour', 'tour', hour('04T10')),
+    message('REQUEST', 'Taken over', 'tour', ...later),
+    message('CANCEL', 'Called off', 'tour', ...later, 'SEQUENCE:1'),
+    message('REPLY', 'Count me in', 'jury', hour('08T10'), people(address), guest('cy@studio.example', 'ACCEPTED')),
+  ]);
+  await page.goto(`${world.origin}/mail`);
+
+  await open(page, 'Tour');
+  await button(page, 'Propose a time').click();
+  await page.getByLabel('Start', { exact: true }).fill('2099-05-06T09:00');
+  await button(page, 'Send proposal').click();
+  await until(() => repliesTo(world, 'tour').some(({ wire }) => /method=COUNTER/.test(String(wire))));
+  await button(page, 'Yes').click();
+  await shows(page, 'The event is in your calendar.');
+
+  await open(page, 'Taken over');
+  await shows(page, 'from another organiser: tour@studio.example');
+  await button(page, 'Yes').click();
+  await button(page, 'Replace and answer').click();
+  await page.getByText('from another organiser').waitFor({ state: 'detached' });
+
+  await open(page, 'Called off');
+  await button(page, 'Remove from calendar').click();
+  await shows(page, 'Removed from your calendar.');
+
+  await open(page, 'Count me in');
+  await shows(page, 'cy@studio.example is not on the guest list.');
+  await checkView(tab, 'mail-new-guest');
+  await button(page, 'Add as guest').click();
+  await shows(page, 'Guest added.');
 }
 
 async function withoutFiling(t: TestContext, world: World): Promise<void> {

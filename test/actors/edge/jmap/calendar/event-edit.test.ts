@@ -128,3 +128,31 @@ void test('a new event defines its zone under the name that it uses', () => {
     assert.deepEqual(eventTimeOf(occurrences(meeting)[0]!), time);
   }
 });
+
+void test('a rule is written so that Outlook finds the same dates', () => {
+  const time = { start: '2099-05-04T10:00:00', end: '2099-05-04T11:00:00', timeZone: 'UTC', isAllDay: false };
+  const rule = { frequency: 'weekly', interval: 2, weekdays: ['SU', 'MO'], weekOfMonth: null, until: null } as const;
+  const guests = [{ name: '', email: 'cy@example.net' }];
+  const { meeting } = newEvent('e', { time, guests, repetition: { ...rule, count: 1_000 } }, editor);
+
+  assert.match(meeting.text, /^RRULE:FREQ=WEEKLY;INTERVAL=2;BYDAY=SU,MO;WKST=MO;UNTIL=/m);
+  assert.equal(occurrences(meeting).length, 1_000);
+});
+
+void test("the later part of a split asks for answers, and shows Google's description as before", () => {
+  const lines = [
+    ...['DTSTART:20990504T100000Z', 'RRULE:FREQ=DAILY;COUNT=3', 'DESCRIPTION:<b>Agenda</b><br>Budget'],
+    ...['ORGANIZER:mailto:ann@example.org', 'ATTENDEE;PARTSTAT=ACCEPTED:mailto:cy@example.net'],
+  ];
+  const stored = Meeting.of(calendar('a@google.com', lines));
+  const { meeting } = updateEvent(
+    { meeting: stored, key: keyIn(occurrences(stored)[1]!), scope: 'following' },
+    { fields: { title: 'B' }, base: {} },
+    { ...editor, role: { role: 'organiser', sender: 'ann@example.org' } },
+    { uid: 'tail', isNeeded: false },
+  );
+
+  assert.equal(fieldsOf(meeting, occurrences(meeting)[0]!).description, 'Agenda\nBudget');
+  assert.match(meeting.text, /^X-ALT-DESC;FMTTYPE=text\/html:<b>Agenda/m);
+  assert.match(meeting.text, /^ATTENDEE;PARTSTAT=NEEDS-ACTION;RSVP=TRUE:mailto:cy@/m);
+});

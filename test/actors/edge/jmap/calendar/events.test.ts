@@ -450,6 +450,65 @@ void test('a room that was invited like a guest stays booked through a split and
   assert.equal(await answersIn(ann, 'rooms'), 'aaaa');
 });
 
+void test('each change says who gets a message, and one without notice can be followed by the invitation', async () => {
+  const [ann, bob] = [await person(), await person()];
+  const outside = 'cy@example.net';
+  const both = [bob.guest.email, outside];
+  const untold = async () => (await ann.open()).guests.filter((each) => each.isUntold).map((each) => each.email);
+  const fields = { title: 'A', time: at('05-04T10'), guests: [bob.guest, { email: outside }] };
+  const quietly = { action: 'create', collectionId: 'default', uid: 'quiet', fields, sendsNoMail: true };
+
+  assert.deepEqual((await ann.call('Event/set', quietly)).told, { notified: [], untold: both, failed: [], held: [] });
+  assert.equal(await bob.agenda(), '04T10 A');
+  assert.deepEqual(await untold(), [outside]);
+  const { ref } = await ann.open();
+  assert.deepEqual((await ann.call('Event/set', { action: 'invite', ref })).told.notified, [outside]);
+  assert.deepEqual(await untold(), []);
+  assert.equal(await bob.error('Event/set', { action: 'invite', ref: (await bob.open()).ref }), 'organiserOnly');
+
+  assert.deepEqual((await bob.answer(0, 'all', 'accepted')).told!.notified, [ann.guest.email]);
+  assert.deepEqual((await ann.edit(0, 'all', { isBusy: false })).told!.notified, []);
+  const moved = await ann.edit(0, 'all', { time: at('05-05T10') });
+  for (const { told } of [moved, await ann.undo(moved)]) assert.deepEqual(told!.notified, both);
+
+  await ann.edit(0, 'all', { time: at('05-06T10') }, { sendsNoMail: true });
+  assert.deepEqual(await untold(), [outside], 'the guest has the former time');
+
+  const removed = await ann.call('Event/set', { action: 'remove', ref, scope: 'all', sendsNoMail: true });
+  for (const { told } of [removed, await ann.undo(removed)]) assert.deepEqual([told.notified, told.untold], [[], both]);
+});
+
+void test('the guests of a meeting that another organises are marked and reported as not told', async () => {
+  const ann = await person();
+  await ann.put([hour('04T10'), 'ORGANIZER:mailto:old@example.com', 'ATTENDEE:mailto:cy@example.net']);
+
+  assert.partialDeepStrictEqual(await ann.open(), { guests: [{ isUntold: true }], mayInvite: false });
+  assert.deepEqual((await ann.edit(0, 'all', { time: at('05-05T10') })).told!.untold, ['cy@example.net']);
+});
+
+void test('a file reaches the guests, stays private, and fits neither beyond the limit nor into a series', async () => {
+  const [ann, bob, cy] = [await person(), await person(), await person()];
+  const file = (kib: number) => ({
+    name: 'a.bin',
+    type: '',
+    url: null,
+    data: Buffer.alloc(kib << 10).toString('base64'),
+  });
+  await ann.grant(cy, 'read');
+  await ann.create({ attachments: [file(500)], guests: [bob.guest], isPrivate: true });
+
+  assert.deepEqual((await bob.open()).attachments, [file(500)]);
+  assert.deepEqual((await cy.open()).attachments, []);
+  await assert.rejects(ann.edit(0, 'all', { attachments: [file(500), file(1)] }), /limit is 512000/);
+  await ann.undo(await ann.edit(0, 'all', { attachments: [] }));
+  assert.equal((await bob.open()).attachments!.length, 1);
+
+  await cy.create({ time: at('05-01T10'), repetition: weekly });
+  await assert.rejects(cy.edit(0, 'all', { attachments: [file(1)] }), /entire series/);
+  await cy.edit(0, 'this', { attachments: [file(1)] });
+  assert.deepEqual((await cy.open()).attachments, [file(1)]);
+});
+
 void test('search follows changes, and a colleague neither finds, reads nor changes a private event', async () => {
   const ann = await person();
   const bob = await person();
