@@ -1,20 +1,28 @@
 /** Decides what the save or the removal of an item means for a meeting: the version to store, and the tasks that tell its participants. */
 import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
 import { fallback, type OperationError, refused } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { firstOf, type Property, parameterOf, propertiesOf, textOf } from '../../mail/calendar/content-lines.ts';
 import { newProperty, withProperty } from '../../mail/calendar/edit.ts';
 import type { ReadItem } from '../../mail/calendar/item.ts';
 import type { ItemFacts } from '../../mail/calendar/item-facts.ts';
 import { isInbox } from '../../user-data/collection-access/home.ts';
-import { accountAt, accountOfMailbox, areColleagues } from '../../user-data/collection-access/people.ts';
+import {
+  accountAt,
+  accountOfMailbox,
+  areColleagues,
+  queriesAtOnceMax,
+} from '../../user-data/collection-access/people.ts';
 import type { Change, Item, Memo, Task } from '../../user-data/collections/protocol.ts';
 import { storeInInbox } from '../routing/server-notice.ts';
 import { withGroupMembers } from './groups.ts';
 import { reviseAsGuest } from './guest-copy.ts';
 import {
   addressOf,
+  answerIn,
   answerOf,
+  attendeeOf,
   hasMoved,
   having,
   isServerScheduled,
@@ -116,6 +124,12 @@ function ownerLine(name: string, { address, displayName }: AccountFacts, paramet
   return having(newProperty(name, `mailto:${address}`, parameters), 'CN', displayName);
 }
 
+/** True if the meeting lists the account, and not as its chair. */
+async function isInvited(context: SchedulingContext, account: AccountFacts, meeting: Meeting): Promise<boolean> {
+  const own = await attendingAddress(context, account, meeting);
+  return own !== undefined && !/^CHAIR$/i.test(parameterOf(meeting.attendees.get(own), 'ROLE'));
+}
+
 /** Some clients name their user as the organiser in any calendar. Answers would then look for the meeting in the wrong account. */
 async function withOwnerAsOrganiser(
   context: SchedulingContext,
@@ -127,7 +141,8 @@ async function withOwnerAsOrganiser(
   const hasGuests = [...sent.attendees.values()].some(isServerScheduled);
   const written = sent.organiserLine?.value.trim() ?? '';
   // Android writes the name of its account, and other clients the URL of a principal.
-  const isOwnName = /^mailto:[^@]*$/i.test(written) || written.includes(`/principals/${owner.mailboxId}`);
+  const isName = /^mailto:[^@]+$/i.test(written) && !(await isInvited(context, owner, sent));
+  const isOwnName = isName || written.includes(`/principals/${owner.mailboxId}`);
   const writer = sentBy === undefined ? null : await accountAt(context, sentBy);
   const isWriter =
     writer !== null &&
@@ -149,6 +164,31 @@ async function withOwnerAsOrganiser(
       (line) => (isHost(line) ? (hasOwner ? null : chair) : line),
     ),
   );
+}
+
+/** Outlook's add-on names the organiser of a changed occurrence by another of their addresses, or by none. */
+async function withOneOrganiser(context: SchedulingContext, account: AccountFacts, sent: Meeting): Promise<Meeting> {
+  const named = new Set([...sent.parts.values()].flatMap((part) => propertiesOf(part, 'ORGANIZER').map(addressOf)));
+  named.delete(sent.organiser);
+  for (const address of named) if (address !== '' && !(await isOwnAddress(context, account, address))) return sent;
+  return named.size === 0 ? sent : sent.map((part) => mapPeople(part, 'ORGANIZER', () => sent.organiserLine!));
+}
+
+/** Returns the address by which a guest answers. A meeting can list several of theirs, and a client changes only one. */
+async function answeringAddress(
+  context: SchedulingContext,
+  { account, stored, sent }: Versions,
+  own: string,
+): Promise<string> {
+  const hasNewAnswer = (address: string): boolean =>
+    [...sent.parts].some(
+      ([key, part]) => attendeeOf(part, address) && answerIn(part, address) !== answerIn(stored.at(key), address),
+    );
+  if (hasNewAnswer(own)) return own;
+
+  const changed = [...stored.attendees.keys()].slice(0, attendeesMax).filter(hasNewAnswer);
+  const owned = await mapBounded(changed, queriesAtOnceMax, (address) => isOwnAddress(context, account, address));
+  return changed[owned.indexOf(true)] ?? own;
 }
 
 async function colleagueAt(
@@ -241,7 +281,8 @@ async function asGuest(
   const isAhead = (latest: Meeting): boolean =>
     latest.sequence > stored.sequence && [...sent.parts.keys()].every((key) => !hasMoved(latest, sent, key));
   const mayBeUpdate = !original || isAhead(original);
-  return reviseAsGuest(stored, sent, { own, mayBeUpdate, answersOverrides: target.isByServer !== true });
+  const answersOverrides = target.isByServer !== true;
+  return reviseAsGuest(stored, sent, { own, mayBeUpdate, answersOverrides, nowMs: context.clock.nowMs() });
 }
 
 /** Returns the title of a coming event that gains unanswered guests. */
@@ -313,6 +354,9 @@ export async function decideSave(context: SchedulingContext, target: Target, sav
   if (isAnswer && (await save.mayRead(twin))) stored = twin.meeting;
   if (!wasOrganiser) await requireSameTimes(context, { account, stored, sent });
   if (!wasOrganiser && (stored.organiser !== sent.organiser || stored.uid !== sent.uid)) stored = Meeting.of(null);
+
+  if (role.role === 'organiser') sent = await withOneOrganiser(context, account, sent);
+  else role = { ...role, sender: await answeringAddress(context, { account, stored, sent }, role.sender) };
 
   const isPast = isOver(context, facts) && isOver(context, item?.facts);
   const versions = { account, stored, sent };

@@ -130,6 +130,8 @@ export interface GuestSave {
   readonly mayBeUpdate: boolean;
   /** True if a new answer for the series also counts for the overrides that have none of their own. */
   readonly answersOverrides: boolean;
+  /** An override before this time keeps its answer. */
+  readonly nowMs?: number;
 }
 
 /** Outlook's add-on raises SEQUENCE at each save, so the number alone is no sign that the client has applied the organiser's mail. */
@@ -182,7 +184,7 @@ function removedKeys(organised: Meeting, sent: Meeting, isUpdate: boolean): numb
   return keys.filter((key) => organised.at(key) && !isCancelled(organised.at(key)!));
 }
 
-function withSeriesAnswer(organised: Meeting, meeting: Meeting, own: string): Meeting {
+function withSeriesAnswer(organised: Meeting, meeting: Meeting, own: string, nowMs: number): Meeting {
   const before = answerIn(organised.at(null), own);
   const after = answerIn(meeting.at(null), own);
   if (before === after) return meeting;
@@ -190,7 +192,8 @@ function withSeriesAnswer(organised: Meeting, meeting: Meeting, own: string): Me
   return meeting.map((part, key) => {
     const answer = answerIn(part, own);
     const isUntouched = organised.parts.has(key) && answer === answerIn(organised.at(key), own);
-    const follows = isUntouched && isRegular(organised, key) && [before, unanswered].includes(answer);
+    const follows =
+      isUntouched && isRegular(organised, key) && (answer === unanswered || (answer === before && key! >= nowMs));
     return follows ? withAnswer(part, own, after) : part;
   });
 }
@@ -202,7 +205,7 @@ function withSeriesAnswer(organised: Meeting, meeting: Meeting, own: string): Me
 export function reviseAsGuest(
   stored: Meeting,
   sent: Meeting,
-  { own, mayBeUpdate, answersOverrides }: GuestSave,
+  { own, mayBeUpdate, answersOverrides, nowMs = -Infinity }: GuestSave,
 ): { readonly meeting: Meeting; readonly added: readonly string[] } {
   const organised = organisedOf(stored);
   const deleted = deletedDatesOf(stored);
@@ -258,7 +261,7 @@ export function reviseAsGuest(
   const known = stored.attendees;
   const isAdded = (address: string): boolean => ![own, stored.organiser].includes(address) && !known.has(address);
   return {
-    meeting: answersOverrides ? withSeriesAnswer(organised, meeting, own) : meeting,
+    meeting: answersOverrides ? withSeriesAnswer(organised, meeting, own, nowMs) : meeting,
     added: isUpdate ? [] : [...meeting.attendees.keys()].filter(isAdded),
   };
 }

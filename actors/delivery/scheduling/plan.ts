@@ -1,6 +1,14 @@
 /** Decides which messages the change of a meeting causes (RFC 6638 §3.2.1, §3.2.2). Nothing here has side effects. */
-import { type Component, firstOf } from '../../mail/calendar/content-lines.ts';
-import { escaped, withAdded, withoutProperties, withParameter, withProperty } from '../../mail/calendar/edit.ts';
+import { type Component, firstOf, parameterOf } from '../../mail/calendar/content-lines.ts';
+import {
+  escaped,
+  timeProperty,
+  withAdded,
+  withoutProperties,
+  withParameter,
+  withProperty,
+} from '../../mail/calendar/edit.ts';
+import { changesFuture } from '../../mail/calendar/occurrences.ts';
 import type { Task } from '../../user-data/collections/protocol.ts';
 import { deletedDatesOf, organisedOf } from './guest-copy.ts';
 import {
@@ -72,10 +80,21 @@ function unattended(meeting: Meeting, address: string): Key[] {
   return [...meeting.parts].filter(([, part]) => isCancelled(part) || !attendeeOf(part, address)).map(([key]) => key);
 }
 
+/** Evolution leaves the rule of the series in an override, and DAVx5 its own zone in RECURRENCE-ID. Others then show a date twice. */
+function asOverride({ series }: Meeting, part: Component, key: Key): Component {
+  if (key === null || series.start === null || changesFuture(part)) return part;
+
+  const single = withoutProperties(part, 'RRULE', 'RDATE', 'EXDATE');
+  const id = timeProperty('RECURRENCE-ID', series.atKey(series.start, key));
+  const zone = parameterOf(firstOf(part, 'RECURRENCE-ID'), 'TZID');
+  return zone === '' || zone === parameterOf(id, 'TZID') ? single : withProperty(single, id);
+}
+
 /** Returns the occurrences to which an attendee is invited. */
 const viewOf = (meeting: Meeting, address: string): Meeting =>
   meeting
     .without(unattended(meeting, address))
+    .map((part, key) => asOverride(meeting, part, key))
     .map((part) => asShared(firstOf(part, 'ORGANIZER') ? part : withProperty(part, meeting.organiserLine!)));
 
 /** Leaves out what a client changes on each save, such as when it dismisses an alarm. */

@@ -55,9 +55,12 @@ export function withAnswersOf(source: Meeting, meeting: Meeting, own: string): M
   );
 }
 
-/** An answer for one occurrence adds an override without changing the Schedule-Tag, so the client may not have it. */
-function withAnsweredOccurrences(stored: Meeting, sent: Meeting): Meeting {
-  const addresses = [...stored.attendees.keys()];
+/**
+ * Adds the overrides that the answers of all attendees but `own` need. An answer for one occurrence adds one without changing the
+ * Schedule-Tag, so neither the organiser's client nor the other guests may have it.
+ */
+export function withSingleAnswers(stored: Meeting, sent: Meeting, own = ''): Meeting {
+  const addresses = [...stored.attendees.keys()].filter((each) => each !== own);
   const missing = [...stored.parts].flatMap(([key, part]): Component | [] => {
     if (sent.parts.has(key) || !isRegular(stored, key) || hasMoved(stored, sent, key)) return [];
     const hasOwnAnswer = addresses.some((each) => answerIn(part, each) !== answerIn(stored.at(null), each));
@@ -123,7 +126,7 @@ export function reviseAsOrganiser(
   keepsAnswers: boolean,
   organiser: string = sent.organiser,
 ): Meeting {
-  const known = keepsAnswers ? withAnswersOf(stored, withAnsweredOccurrences(stored, sent), organiser) : sent;
+  const known = keepsAnswers ? withAnswersOf(stored, withSingleAnswers(stored, sent), organiser) : sent;
   const merged = withSeparatedDates(stored, known, organiser);
   const isReinstated = reinstatedKeys(stored, merged).length > 0;
   const sequenceMin = merged !== known || withdraws(stored, merged) ? stored.sequence + 1 : 0;

@@ -32,7 +32,7 @@ import { having, isServerScheduled, Meeting, mapPeople } from './meeting.ts';
 import { digestOf, type MeetingChange, type SchedulingContext, type TaskPayload, taskOf } from './message.ts';
 import { type Dispatch, dispatchesOf } from './plan.ts';
 import { receive } from './receive.ts';
-import { uninvitedOf, withAnswersOf } from './revise.ts';
+import { uninvitedOf, withAnswersOf, withSingleAnswers } from './revise.ts';
 import { askRoomAgain } from './room-requests.ts';
 import { attendingAddress, copyOf, historyOf, isOwnAddress, putOf, untilWritten, write } from './stored.ts';
 import { textOf } from '../../mail/calendar/content-lines.ts';
@@ -275,11 +275,8 @@ async function shareAnswers(run: Run, uid: string): Promise<void> {
       const copy = await copyOf(context, colleague.mailboxId, uid);
       if (copy?.meeting.organiser !== source.organiser) return;
 
-      const next = withAnswersOf(
-        source,
-        copy.meeting,
-        (await attendingAddress(context, colleague, copy.meeting)) ?? address,
-      );
+      const own = (await attendingAddress(context, colleague, copy.meeting)) ?? address;
+      const next = withAnswersOf(source, withSingleAnswers(source, copy.meeting, own), own);
       if (next.text !== copy.meeting.text)
         await write(context, colleague.mailboxId, { changes: [putOf(copy, next, true)] });
     }).catch(refusalIn(run));

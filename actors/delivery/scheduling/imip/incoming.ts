@@ -122,7 +122,8 @@ export async function messageOfMail(
   if (!(await speaksForOrganiser(context, author, sent, stored))) return null;
   if (stored.isEmpty && !(await isKnown(context, account, author))) {
     await tellAssistants(context, account, taskId, noticeFor(messageOf(author, sent), undefined));
-    return null;
+    // A cancellation files nothing, but is remembered, so that its invitation can no longer be accepted.
+    if (method !== 'CANCEL' || author !== sent.organiser) return null;
   }
 
   const meeting = withGoogleSender(sent, author);

@@ -2,6 +2,7 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { answerInvitation } from '../../../../actors/delivery/scheduling/answer.ts';
 import { handOverMeetings } from '../../../../actors/delivery/scheduling/hand-over.ts';
 import { sendByMail } from '../../../../actors/delivery/scheduling/imip/send.ts';
 import type { OutgoingMail } from '../../../../actors/delivery/scheduling/message.ts';
@@ -278,6 +279,19 @@ void test("an unknown sender's invitation waits for the answer, whose reply has 
 
   await receive(ann, calendar('REQUEST', ...people(from, ann), 'SEQUENCE:1', 'LOCATION:Roof'), { from });
   assert.match(await eventsOf(ann), /LOCATION:Roof/);
+});
+
+void test("an unknown sender's cancellation files nothing, and its invitation can no longer be accepted", async () => {
+  const address = await world.account();
+  const from = 'sam@strange.example';
+  const text = calendar('REQUEST', ...people(from, address));
+  await receive(address, calendar('CANCEL', ...people(from, address), 'SEQUENCE:1'), { from });
+  assert.equal(await eventsOf(address), '');
+
+  const account = (await accountAt(context, address))!;
+  await assert.rejects(answerInvitation(context, { account, text, address, answer: 'ACCEPTED' }), {
+    code: 'invitationOutdated',
+  });
 });
 
 void test('a reply without ORGANIZER counts, also as a file, and only for its author', async () => {
