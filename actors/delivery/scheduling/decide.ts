@@ -2,6 +2,7 @@
 import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
 import { fallback, type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { isFeatureOn } from '../../../runtime/node/feature-check.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { firstOf, type Property, parameterOf, propertiesOf, textOf } from '../../mail/calendar/content-lines.ts';
 import { newProperty, withProperty } from '../../mail/calendar/edit.ts';
@@ -16,7 +17,7 @@ import {
 } from '../../user-data/collection-access/people.ts';
 import type { Change, Item, Memo, Task } from '../../user-data/collections/protocol.ts';
 import { storeInInbox } from '../routing/server-notice.ts';
-import { withGroupMembers } from './groups.ts';
+import { hasOnlyNewGroups, withGroupMembers } from './groups.ts';
 import { reviseAsGuest } from './guest-copy.ts';
 import {
   addressOf,
@@ -31,12 +32,13 @@ import {
   sequenceOf,
   unanswered,
   withoutParameters,
+  withoutRecords,
   withSequence,
   withServerAgent,
 } from './meeting.ts';
 import { attendeesMax, digestOf, exceptionsMax, type MeetingChange, type SchedulingContext } from './message.ts';
 import { variantsOf } from './plan.ts';
-import { contradicts, reviseAsOrganiser, withOwnAnswers } from './revise.ts';
+import { contradicts, reviseAsOrganiser, uninvitedOf, withGroupsOpen, withOwnAnswers } from './revise.ts';
 import { withRoomsMarked } from './room-requests.ts';
 import {
   attendingAddress,
@@ -246,6 +248,13 @@ function inheritsAgent({ stored, sent }: Versions): boolean {
   return people.some(isByClient) && textOf(stored.calendar, 'PRODID') !== textOf(sent.calendar, 'PRODID');
 }
 
+/** A node of 0.3.0 would send the record of the removed guests to all others. */
+async function withRecordsSettled(context: SchedulingContext, stored: Meeting, meeting: Meeting): Promise<Meeting> {
+  if (uninvitedOf(meeting).size === 0) return meeting;
+  if (!(await isFeatureOn(context, '0.4.0'))) return meeting.map(withoutRecords);
+  return (await hasOnlyNewGroups(context, stored, meeting)) ? withGroupsOpen(stored, meeting) : meeting;
+}
+
 async function asOrganiser(
   context: SchedulingContext,
   target: Target,
@@ -261,7 +270,7 @@ async function asOrganiser(
     sent: marked,
     isComplete: target.isByServer === true,
   });
-  const meeting = reviseAsOrganiser(stored, expanded, keepsAnswers, own);
+  const meeting = await withRecordsSettled(context, stored, reviseAsOrganiser(stored, expanded, keepsAnswers, own));
   if (!stored.isEmpty) return meeting;
 
   // A client moves a meeting, or takes back its removal, by DELETE and PUT. The invitation must outrank the cancellation.
@@ -281,8 +290,14 @@ async function asGuest(
   const isAhead = (latest: Meeting): boolean =>
     latest.sequence > stored.sequence && [...sent.parts.keys()].every((key) => !hasMoved(latest, sent, key));
   const mayBeUpdate = !original || isAhead(original);
+
+  // A client can still list a person whom the organiser has removed, and that is no forward.
+  const removed = original ? uninvitedOf(original) : new Set<string>();
+  for (const address of stored.attendees.keys()) removed.delete(address);
+  const current = sent.map((part) => mapPeople(part, 'ATTENDEE', (line, each) => (removed.has(each) ? null : line)));
+
   const answersOverrides = target.isByServer !== true;
-  return reviseAsGuest(stored, sent, { own, mayBeUpdate, answersOverrides, nowMs: context.clock.nowMs() });
+  return reviseAsGuest(stored, current, { own, mayBeUpdate, answersOverrides, nowMs: context.clock.nowMs() });
 }
 
 /** Returns the title of a coming event that gains unanswered guests. */

@@ -20,7 +20,7 @@ import { MemberWalk } from '../routing/member-walk.ts';
 import { admissionOf } from '../routing/posting.ts';
 import { addressOf, attendeeOf, having, isServerScheduled, type Meeting, mapPeople, unanswered } from './meeting.ts';
 import { attendeesMax, type SchedulingContext } from './message.ts';
-import { uninvitedOf } from './revise.ts';
+import { leftOutOf } from './revise.ts';
 
 /** Returns the address of the group through which a person is invited, or ''. */
 export function groupOf(attendee: Property | undefined): string {
@@ -63,6 +63,21 @@ async function colleaguesIn(
   return found.flatMap((each) => (each?.enabled && isSameDomain(each, organiser) ? each : []));
 }
 
+/** True if a change adds groups, and keeps none that was invited before. Then no guest was removed as a member of one of them. */
+export async function hasOnlyNewGroups(
+  context: SchedulingContext,
+  stored: Meeting,
+  meeting: Meeting,
+): Promise<boolean> {
+  const invited = stored.attendees;
+  const addresses = [...meeting.attendees].flatMap(([address, line]) => (groupOf(line) === '' ? address : []));
+  if (stored.isEmpty || addresses.every((each) => invited.has(each))) return false;
+
+  const parties = await mapBounded(addresses, queriesAtOnceMax, (address) => partyAt(context, address));
+  const found = addresses.filter((_, at) => parties[at]?.type === 'group');
+  return found.length > 0 && !found.some((each) => invited.has(each));
+}
+
 interface Versions {
   readonly stored: Meeting;
   readonly sent: Meeting;
@@ -97,8 +112,8 @@ export async function withGroupMembers(
     const [group, line] = candidates[at]!;
     const members = await colleaguesIn(context, organiser, party.id, attendeesMax - meeting.attendees.size);
     const parameters = { PARTSTAT: unanswered, RSVP: 'TRUE', MEMBER: `mailto:${group}` };
-    const uninvited = uninvitedOf(stored.isEmpty ? sent : stored);
-    const isWanted = ({ address }: User): boolean => !uninvited.has(address) || uninvited.has(group);
+    const leftOut = leftOutOf(stored.isEmpty ? sent : stored);
+    const isWanted = ({ address }: User): boolean => !leftOut.has(address) || !(stored.isEmpty || invited.has(group));
     const lines = members
       .filter(isWanted)
       .map(({ address, displayName }) =>

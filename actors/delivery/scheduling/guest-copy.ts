@@ -123,6 +123,20 @@ export function withNotesOf(copy: Meeting, meeting: Meeting): Meeting {
   });
 }
 
+/**
+ * Removes a guest's note from the titles of a copy that has no record of it: one of an earlier release, or one that a client has
+ * uploaded. It adds no text that the guest lacks, so a title without the organiser's is left out.
+ */
+export function withTitlesOf(original: Meeting, copy: Meeting): Meeting {
+  return organisedOf(copy).map((part, key) => {
+    const sent = original.at(key) ?? original.at(null);
+    if (sent === undefined) return part;
+
+    const isKnown = textOf(part, 'SUMMARY').includes(textOf(sent, 'SUMMARY'));
+    return isKnown ? withLinesOf(part, sent, ['SUMMARY']) : withoutProperties(part, 'SUMMARY');
+  });
+}
+
 export interface GuestSave {
   /** The guest's address in the meeting. */
   readonly own: string;

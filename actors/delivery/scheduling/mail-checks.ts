@@ -86,8 +86,10 @@ async function verdictsOf(context: SchedulingContext, { id, account, change, dis
     if (branches.some(({ held }) => held.length > 0)) return 'held';
 
     const reaches = ({ mailboxIds }: { mailboxIds: readonly string[] }): boolean => mailboxIds.includes(mailboxId);
-    const isExpected = routed.some((each) => each.normalised === address && reaches(each));
-    const isRedirected = isExpected && !branches.some(({ recipients }) => recipients.some(reaches));
+    const expected = routed.find((each) => each.normalised === address);
+    const isRedirected =
+      expected !== undefined &&
+      (branches.length === 0 || (reaches(expected) && !branches.some(({ recipients }) => recipients.some(reaches))));
     return isRedirected || branches.some(({ isJunk }) => isJunk) ? 'junk' : null;
   };
 }

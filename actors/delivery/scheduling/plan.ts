@@ -201,7 +201,7 @@ function* fromAttendee(change: MeetingChange, stored: Meeting, saved: Meeting): 
   const after = organisedOf(saved);
   const meeting = after.isEmpty ? before : after;
   if (!isServerScheduled(meeting.organiserLine)) return;
-  if (forwardedTo.length > 0) yield forwardOf(change, after, forwardedTo);
+  if (forwardedTo.length > 0 && !viewOf(after, forwardedTo[0]!).isEmpty) yield forwardOf(change, after, forwardedTo);
 
   const isForced = change.forced?.includes(meeting.organiser) === true;
   const replies = new Map<Key, Component>();

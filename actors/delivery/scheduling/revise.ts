@@ -27,21 +27,43 @@ import {
 } from './meeting.ts';
 
 const uninvitedName = `${recordPrefix}UNINVITED`;
+/** A guest who was removed before the groups were invited. */
+const unlistedName = `${recordPrefix}UNLISTED`;
 const uninvitedMax = 500;
 /** The overrides that one change may add to keep the answers for the dates that stay. */
 const separatedMax = 30;
 
-/** Returns the addresses that the organiser has removed. Neither a group's mail nor an answer of theirs brings them back. */
-export const uninvitedOf = ({ parts }: Meeting): Set<string> =>
-  new Set([...parts.values()].flatMap((part) => propertiesOf(part, uninvitedName).map(({ value }) => value)));
+const recordedIn = ({ parts }: Meeting, name: string): string[] =>
+  [...parts.values()].flatMap((part) => propertiesOf(part, name).map(({ value }) => value));
+
+/** Returns the addresses that the organiser has removed. No forward brings them back. */
+export const uninvitedOf = (meeting: Meeting): Set<string> =>
+  new Set([...recordedIn(meeting, unlistedName), ...recordedIn(meeting, uninvitedName)]);
+
+/** Returns the removed guests who stay out even if they are members of an invited group. */
+export const leftOutOf = (meeting: Meeting): Set<string> => new Set(recordedIn(meeting, uninvitedName));
 
 function withUninvited(stored: Meeting, meeting: Meeting): Meeting {
   const { attendees, parts } = meeting;
-  const former = new Set([...uninvitedOf(stored.isEmpty ? meeting : stored), ...stored.attendees.keys()]);
-  const lines = [...former].filter((each) => !attendees.has(each)).map((each) => newProperty(uninvitedName, each));
+  const source = stored.isEmpty ? meeting : stored;
+  const unlisted = new Set(recordedIn(source, unlistedName));
+  const lines = [...new Set([...uninvitedOf(source), ...stored.attendees.keys()])]
+    .filter((each) => !attendees.has(each))
+    .map((each) => newProperty(unlisted.has(each) ? unlistedName : uninvitedName, each));
   const [first] = parts.keys();
   return meeting.map((part, key) =>
     withAdded(withoutRecords(part), ...(key === first ? lines.slice(-uninvitedMax) : [])),
+  );
+}
+
+/** Lets the mail of groups reach the former guests. It must outrank the cancellation that those of this change get. */
+export function withGroupsOpen(stored: Meeting, meeting: Meeting): Meeting {
+  const { attendees } = meeting;
+  const sequenceMin = [...stored.attendees.keys()].every((each) => attendees.has(each)) ? 0 : stored.sequence + 2;
+  const opened = (line: Property): Property =>
+    line.name === uninvitedName ? newProperty(unlistedName, line.value) : line;
+  return meeting.map((part) =>
+    withSequence({ ...part, properties: part.properties.map(opened) }, Math.max(sequenceOf(part), sequenceMin)),
   );
 }
 

@@ -9,6 +9,7 @@ import { errorData, OperationError } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import { inHand } from '../../../runtime/base/work-in-hand.ts';
+import { isFeatureOn } from '../../../runtime/node/feature-check.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
 import { addresses } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
@@ -27,12 +28,13 @@ import { type NoticeText, storeInInbox } from '../routing/server-notice.ts';
 import { tellAssistants } from './assistants.ts';
 import { formerOrganiserAt } from './former-organiser.ts';
 import { groupOf } from './groups.ts';
+import { withTitlesOf } from './guest-copy.ts';
 import { MailChecks } from './mail-checks.ts';
 import { having, isServerScheduled, Meeting, mapPeople } from './meeting.ts';
 import { digestOf, type MeetingChange, type SchedulingContext, type TaskPayload, taskOf } from './message.ts';
 import { type Dispatch, dispatchesOf } from './plan.ts';
 import { receive } from './receive.ts';
-import { uninvitedOf, withAnswersOf, withSingleAnswers } from './revise.ts';
+import { leftOutOf, withAnswersOf, withSingleAnswers } from './revise.ts';
 import { askRoomAgain } from './room-requests.ts';
 import { attendingAddress, copyOf, historyOf, isOwnAddress, putOf, untilWritten, write } from './stored.ts';
 import { textOf } from '../../mail/calendar/content-lines.ts';
@@ -61,6 +63,12 @@ interface Outcome {
   readonly status: keyof typeof statuses;
   /** A `message` can change the calendar of its recipient, and a `notification` only reports the change. */
   readonly mail: 'none' | 'notification' | 'message';
+}
+
+interface Addressee {
+  readonly address: string;
+  /** The group whose message they get as a member. */
+  readonly group: string | undefined;
 }
 
 /** With the actor's back-off, this is about five days, as for mail. */
@@ -118,7 +126,7 @@ async function deliverTo(
   change: MeetingChange,
   { direct, notices, isForward }: Dispatch,
   checks: MailChecks,
-  address: string,
+  { address, group }: Addressee,
 ): Promise<Outcome> {
   const { context, account, id, caused } = run;
   if (await hasNewOwner(run, change, address)) return { address, status: 'failed', mail: 'none' };
@@ -135,10 +143,16 @@ async function deliverTo(
   if (staysAs !== undefined && staysAs !== address) return { address, status: 'delivered', mail: 'none' };
 
   // A cancellation brings no text into a calendar, so it applies even if its message is stopped.
-  const stop = await checks.stopFor(address, colleague);
+  const ownStop = await checks.stopFor(address, colleague);
+  const stop = ownStop ?? (group === undefined ? null : await checks.stopFor(group, colleague));
   if (stop !== null && !isCancel) {
+    for (const [at, message] of notices.filter(({ method }) => method === 'CANCEL').entries()) {
+      const delivery = { id: `${id}.${at}`, message, isDirect: false, mayCreate: false, isQuiet: true };
+      await receive(context, colleague, delivery).catch(refusalIn(run));
+    }
+
     const status = stop === 'junk' ? 'delivered' : change.sendsNoMail ? 'rejected' : stop;
-    return { address, status, mail: 'message' };
+    return { address, status, mail: ownStop === null ? 'none' : 'message' };
   }
 
   const received = await receive(context, colleague, {
@@ -173,6 +187,17 @@ function withStatuses(meeting: Meeting, { role, sendsNoMail }: MeetingChange, ou
   );
 }
 
+/** The title in the reply of a person who is not listed shows that they have seen the invitation, so it stays. */
+async function withoutNotes(run: Run, change: MeetingChange): Promise<MeetingChange> {
+  const { role, uid, sender, before, after } = change;
+  const colleague = role === 'attendee' ? await colleagueAt(run, Meeting.of(after ?? before).organiser) : null;
+  const original = colleague && (await copyOf(run.context, colleague.mailboxId, uid))?.meeting;
+  if (!original?.attendees.has(sender)) return change;
+
+  const cleaned = (text: string | null): string | null => text && withTitlesOf(original, Meeting.of(text)).text;
+  return { ...change, before: cleaned(before), after: cleaned(after) };
+}
+
 /** Finishes its task itself. */
 async function deliver(run: Run, stored: MeetingChange): Promise<void> {
   const { context, account, id, caused } = run;
@@ -180,27 +205,39 @@ async function deliver(run: Run, stored: MeetingChange): Promise<void> {
   const readHistory = () => historyOf(context, owner, stored.uid, stored.sender);
   // Mail is ordered by DTSTAMP, which counts seconds, and the clocks of nodes can differ.
   const sentMs = Math.max(stored.stampMs, ((await readHistory()).value.sentMs ?? 0) + 1_000);
-  const change = { ...stored, messageStampMs: sentMs };
+  const change = { ...(await withoutNotes(run, stored)), messageStampMs: sentMs };
   const invited = new Map([...Meeting.of(change.before).attendees, ...Meeting.of(change.after).attendees]);
   const outcomes: Outcome[] = [];
   const failures: unknown[] = [];
   for (const dispatch of dispatchesOf(change)) {
     const checks = new MailChecks(context, { id, account, change, dispatch });
+    const mailingGroupOf = (address: string): string | undefined => {
+      const group = groupOf(invited.get(address));
+      return dispatch.recipients.includes(group) ? group : undefined;
+    };
     // One calendar that cannot be reached must not delay the others.
     const attempt = (address: string) =>
-      deliverTo(run, change, dispatch, checks, address).catch((error: unknown) => void failures.push(error));
+      deliverTo(run, change, dispatch, checks, { address, group: mailingGroupOf(address) }).catch(
+        (error: unknown) => void failures.push(error),
+      );
     for (const outcome of await mapBounded(dispatch.recipients, queriesAtOnceMax, attempt)) {
       if (outcome === undefined || dispatch.notices.length === 0) continue;
 
-      const isMailedByGroup = dispatch.recipients.includes(groupOf(invited.get(outcome.address)));
+      const isMailedByGroup = mailingGroupOf(outcome.address) !== undefined;
       outcomes.push(isMailedByGroup && outcome.status === 'delivered' ? { ...outcome, mail: 'none' } : outcome);
     }
   }
   if (failures.length > 0) throw failures[0];
 
+  // A node of 0.3.0 passes a group's mail to removed guests too, so it must change no calendar.
+  const groups = new Set([...invited.values()].flatMap((line) => groupOf(line) || []));
+  const onlyNotifies = groups.size > 0 && !(await isFeatureOn(context, '0.4.0'));
   const recipients = outcomes
     .filter(({ mail }) => mail !== 'none' && !change.sendsNoMail)
-    .map(({ address, mail }) => ({ address, isColleague: mail === 'notification' }));
+    .map(({ address, mail }) => ({
+      address,
+      isColleague: mail === 'notification' || (onlyNotifies && groups.has(address)),
+    }));
   const tasks = recipients.length === 0 ? [] : [taskOf(`${id}.mail`, change.uid, { kind: 'mail', change, recipients })];
 
   const finish = async (): Promise<void> => {
@@ -234,7 +271,7 @@ async function mail(run: Run, { change, recipients: named }: TaskPayload & { kin
 
   const after = Meeting.of(change.after);
   const last = after.isEmpty ? Meeting.of(change.before) : after;
-  const people = change.role === 'organiser' ? [...last.attendees.keys(), ...uninvitedOf(last)] : [];
+  const people = change.role === 'organiser' ? [...last.attendees.keys(), ...leftOutOf(last)] : [];
 
   let count = 0;
   for (const { recipients: addressed, notices, isUpdate } of dispatchesOf(change)) {

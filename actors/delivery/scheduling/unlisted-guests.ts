@@ -12,7 +12,7 @@ import { accountAt, areColleagues, partyAt, queriesAtOnceMax } from '../../user-
 import { admissionOf } from '../routing/posting.ts';
 import { addressOf, answerIn, answerOf, attendeeOf, having, isCancelled, type Meeting, unanswered } from './meeting.ts';
 import { attendeesMax, type SchedulingContext } from './message.ts';
-import { uninvitedOf } from './revise.ts';
+import { leftOutOf, uninvitedOf } from './revise.ts';
 import { attendingAddress, isOwnAddress } from './stored.ts';
 
 interface Reply {
@@ -42,13 +42,13 @@ async function invitedGroupOf(
   return candidates[found.indexOf(true)];
 }
 
-/** A calendar that shows only busy times gives away the UID, but not the title. */
+/** A calendar that shows only busy times gives away the UID, but not the title. Outlook puts words before it. A reply is one guess. */
 function hasSeenInvitation({ stored, reply, sender }: Reply): boolean {
   const [key, part] = [...stored.align(reply)][0]!;
   const asked = stored.at(key);
   const title = asked ? textOf(asked, 'SUMMARY') : '';
   const attends = answerIn(part, sender) !== 'DECLINED';
-  return attends && title !== '' && textOf(part, 'SUMMARY').includes(title) && !isPrivate(stored.calendar);
+  return attends && title !== '' && textOf(part, 'SUMMARY').endsWith(title) && !isPrivate(stored.calendar);
 }
 
 /** Returns the organiser's copy with the sender as an unanswered guest, or null if it stays as it is. */
@@ -59,21 +59,22 @@ export async function withUnlistedGuest(
 ): Promise<Meeting | null> {
   const { stored, reply, sender } = given;
   const { attendees } = stored;
-  const uninvited = uninvitedOf(stored);
-  if (attendees.has(sender) || uninvited.has(sender) || !reply.attendees.has(sender)) return null;
+  if (attendees.has(sender) || !reply.attendees.has(sender)) return null;
   if (attendees.size >= attendeesMax || sender === stored.organiser) return null;
 
   const account = await accountAt(context, sender);
-  if (account !== null) {
-    const wasRemoved = await mapBounded([...uninvited], queriesAtOnceMax, (each) =>
-      isOwnAddress(context, account, each),
-    );
-    if (account.accountId === organiser.accountId || wasRemoved.includes(true)) return null;
-  }
+  const isAmong = async (addresses: ReadonlySet<string>): Promise<boolean> => {
+    if (account === null) return addresses.has(sender);
+    return (
+      await mapBounded([...addresses], queriesAtOnceMax, (each) => isOwnAddress(context, account, each))
+    ).includes(true);
+  };
+  if (account?.accountId === organiser.accountId || (await isAmong(leftOutOf(stored)))) return null;
 
   const isColleague = account !== null && (await areColleagues(context, organiser, account));
   const group = await invitedGroupOf(context, given, isColleague);
-  if (group === undefined && !(isColleague && hasSeenInvitation(given))) return null;
+  if (group === undefined && (!isColleague || !hasSeenInvitation(given) || (await isAmong(uninvitedOf(stored)))))
+    return null;
 
   const parameters = { PARTSTAT: unanswered, RSVP: 'TRUE', ...(group && { MEMBER: `mailto:${group}` }) };
   const line = having(newProperty('ATTENDEE', `mailto:${sender}`, parameters), 'CN', account?.displayName ?? '');
