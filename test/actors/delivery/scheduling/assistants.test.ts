@@ -104,7 +104,7 @@ void test('an assistant is told of mail from outside, also if the calendar does 
   assert.match((await invite(far.cy, 'Unknown')).join(), /Invitation: Unknown.*is not in the calendar/s);
   for (const from of [far.ann, far.cy]) assert.deepEqual(await invite(from, 'Secret', 'CLASS:PRIVATE'), []);
 
-  const message = { method: 'CANCEL', sender: far.cy.address, text: calendar('Secret', [hour('04T10')]) } as const;
+  const message = { method: 'CANCEL', sender: far.cy.address, text: calendar('Unfiled', [hour('04T10')]) } as const;
   await tellAssistants(context, ann, 'bare', noticeFor(message, undefined));
   assert.deepEqual(await newMail(), []);
 });
