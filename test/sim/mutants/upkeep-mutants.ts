@@ -119,7 +119,7 @@ export const upkeepMutants: readonly UpkeepMutant[] = [
       {
         seenAs: /^leaked: \S+-card in the ended share/m,
         file: 'actors/user-data/collections/manage.ts',
-        find: "if (right !== 'none') grants.push({ grantee, right });",
+        find: "if (right !== 'none') grants.push({ grantee, right, ...assistanceOf(command) });",
         put: "grants.push({ grantee, right: 'read' });",
       },
       {
