@@ -188,7 +188,17 @@ export const calendar: Pages = {
       },
       leaveMeeting: 'إزالة هذا الاجتماع من تقويمك؟',
     },
+    workingHours: {
+      title: 'ساعات العمل',
+      purpose: 'يرى الزملاء هذه الساعات عند البحث عن وقت. ويمكنهم مع ذلك دعوتك خارجها.',
+      days: 'أيام العمل',
+      noDay: 'اختر يومًا واحدًا على الأقل.',
+      save: 'حفظ',
+      remove: 'إزالة ساعاتي',
+    },
     findTime: {
+      offHours: 'خارج ساعات العمل',
+      localTime: (time, city) => `${time} في ${city}`,
       title: 'إيجاد وقت',
       earlier: 'اليوم السابق',
       later: 'اليوم التالي',

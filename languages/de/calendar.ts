@@ -186,7 +186,18 @@ export const calendar: Pages = {
       },
       leaveMeeting: 'Diese Besprechung aus Ihrem Kalender entfernen?',
     },
+    workingHours: {
+      title: 'Arbeitszeiten',
+      purpose:
+        'Kollegen sehen diese Zeiten, wenn sie einen Termin suchen. Sie können Sie trotzdem zu anderen Zeiten einladen.',
+      days: 'Arbeitstage',
+      noDay: 'Wählen Sie mindestens einen Tag.',
+      save: 'Speichern',
+      remove: 'Meine Zeiten entfernen',
+    },
     findTime: {
+      offHours: 'Außerhalb der Arbeitszeit',
+      localTime: (time, city) => `${time} in ${city}`,
       title: 'Zeit finden',
       earlier: 'Vorheriger Tag',
       later: 'Nächster Tag',

@@ -197,7 +197,17 @@ export const calendar: Pages = {
       },
       leaveMeeting: '¿Quitar esta reunión de tu calendario?',
     },
+    workingHours: {
+      title: 'Horario laboral',
+      purpose: 'Tus compañeros ven este horario cuando buscan una hora. Aun así pueden invitarte fuera de él.',
+      days: 'Días laborables',
+      noDay: 'Elige al menos un día.',
+      save: 'Guardar',
+      remove: 'Quitar mi horario',
+    },
     findTime: {
+      offHours: 'Fuera del horario laboral',
+      localTime: (time, city) => `${time} en ${city}`,
       title: 'Buscar horario',
       earlier: 'Día anterior',
       later: 'Día siguiente',

@@ -188,7 +188,18 @@ export const calendar: Pages = {
       },
       leaveMeeting: 'Retirer cette réunion de votre agenda\u00a0?',
     },
+    workingHours: {
+      title: 'Heures de travail',
+      purpose:
+        'Vos collègues voient ces heures quand ils cherchent un créneau. Ils peuvent tout de même vous inviter en dehors.',
+      days: 'Jours travaillés',
+      noDay: 'Choisissez au moins un jour.',
+      save: 'Enregistrer',
+      remove: 'Supprimer mes heures',
+    },
     findTime: {
+      offHours: 'Hors des heures de travail',
+      localTime: (time, city) => `${time} à ${city}`,
       title: 'Trouver un créneau',
       earlier: 'Jour précédent',
       later: 'Jour suivant',

@@ -170,7 +170,17 @@ export const calendar: Pages = {
       },
       leaveMeeting: 'この会議をカレンダーから削除しますか？',
     },
+    workingHours: {
+      title: '勤務時間',
+      purpose: '同僚が空き時間を探すときにこの時間が表示されます。時間外でも招待は受け取れます。',
+      days: '勤務日',
+      noDay: '曜日を1つ以上選択してください。',
+      save: '保存',
+      remove: '勤務時間を削除',
+    },
     findTime: {
+      offHours: '勤務時間外',
+      localTime: (time, city) => `${city} ${time}`,
       title: '空き時間を探す',
       earlier: '前日',
       later: '翌日',

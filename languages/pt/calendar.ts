@@ -197,7 +197,18 @@ export const calendar: Pages = {
       },
       leaveMeeting: 'Remover esta reunião do seu calendário?',
     },
+    workingHours: {
+      title: 'Horário de trabalho',
+      purpose:
+        'Seus colegas veem este horário quando procuram um horário livre. Eles ainda podem convidar você fora dele.',
+      days: 'Dias de trabalho',
+      noDay: 'Escolha pelo menos um dia.',
+      save: 'Salvar',
+      remove: 'Remover meu horário',
+    },
     findTime: {
+      offHours: 'Fora do horário de trabalho',
+      localTime: (time, city) => `${time} em ${city}`,
       title: 'Encontrar horário',
       earlier: 'Dia anterior',
       later: 'Próximo dia',

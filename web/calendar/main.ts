@@ -7,7 +7,7 @@ import { useLocation } from '../common/router.ts';
 import { Loading, Notice } from '../common/states.ts';
 import { account } from '../frame/account.ts';
 import { Page, startPage } from '../frame/page.ts';
-import { attempt, IconButton } from '../mail/controls.ts';
+import { attempt, IconButton, type MenuItems } from '../mail/controls.ts';
 import { create, createFromMessage, eventHost, openLinked } from './actions.ts';
 import { Agenda } from './agenda.ts';
 import { rangeOf } from './days.ts';
@@ -22,6 +22,9 @@ import { type Query, store, useEvents } from './store.ts';
 import { headingOf, Toolbar } from './toolbar.ts';
 import { eventWords } from './words/event.ts';
 import { pageWords as words } from './words/page.ts';
+import { editWorkingHours } from './working-hours.ts';
+
+const moreTools: MenuItems = [{ label: eventWords.workingHours.title, icon: 'clock', run: editWorkingHours }];
 
 function CalendarPage(): VNode<any> {
   const linked = linkedEvent(useLocation());
@@ -48,7 +51,8 @@ function CalendarPage(): VNode<any> {
   const ownDialog = { label: eventWords.defaultReminders.title, icon: 'bell', view: DefaultRemindersDialog } as const;
   const side = [
     h(MonthPicker, { day, shown, onPick: (picked) => go({ day: picked }) }),
-    isReady && h(CollectionList, { type: 'calendar', collections: calendars, onChange: store.refresh, ownDialog }),
+    isReady &&
+      h(CollectionList, { type: 'calendar', collections: calendars, onChange: store.refresh, ownDialog, moreTools }),
   ];
   return h(
     Page,

@@ -37,7 +37,10 @@ const opener =
     await props.onChange();
   };
 
-export function CollectionList(props: ListProps): VNode<any> {
+export function CollectionList({
+  moreTools = [],
+  ...props
+}: ListProps & { readonly moreTools?: MenuItems }): VNode<any> {
   const { type, collections } = props;
   const text = words[type];
   const rank = ({ id }: CollectionInfo): number => (id === 'default' ? 0 : 1);
@@ -61,6 +64,7 @@ export function CollectionList(props: ListProps): VNode<any> {
     { label: text.import, icon: 'file', run: opener(props, dialogs.import) },
     { label: text.recover, icon: 'restore', run: opener(props, dialogs.recover) },
     { label: words.phone.title, icon: 'more', run: opener(props, dialogs.phone) },
+    ...moreTools,
   ];
   const addBirthdays = async (): Promise<void> => {
     await manage('Collection/addBirthdays', { title: words.birthdays.title, colour: palette.pink });

@@ -2,7 +2,8 @@
 import { fallback } from '../../../runtime/base/errors.ts';
 import { componentsOf, parseCalendar } from '../../mail/calendar/content-lines.ts';
 import type { ItemType } from '../../mail/calendar/item-facts.ts';
-import { isReservedName, setProperties } from '../../user-data/collection-access/home.ts';
+import { isInbox, isReservedName, setProperties } from '../../user-data/collection-access/home.ts';
+import { availabilityNames } from '../../user-data/collection-access/working-hours.ts';
 import {
   collectionsOf,
   type CollectionType,
@@ -62,6 +63,13 @@ function refusalOf(updates: Updates): string | null {
 const changesOf = (updates: Updates): PropertyChanges =>
   Object.fromEntries([...updates].map(([name, value]) => [storedNameOf(name), value && contentOf(value)]));
 
+/** Clients know the working hours under either of two names. */
+function withBothNames(changes: PropertyChanges): PropertyChanges {
+  const given = availabilityNames.find((name) => name in changes);
+  if (given === undefined) return changes;
+  return { ...changes, ...Object.fromEntries(availabilityNames.map((name) => [name, changes[given]!])) };
+}
+
 /** Returns the status of the properties. */
 async function store({ context, user }: DavRequest, target: Resource, updates: Updates): Promise<number> {
   if (target.kind === 'home') {
@@ -73,7 +81,8 @@ async function store({ context, user }: DavRequest, target: Resource, updates: U
 
   // The owner decides the zone. macOS sets it on every calendar, and stops at a refusal.
   if (target.handle.source !== 'own') updates.delete('cal:calendar-timezone');
-  await setProperties(context, user, target.handle, changesOf(updates));
+  const changes = changesOf(updates);
+  await setProperties(context, user, target.handle, isInbox(target.handle) ? withBothNames(changes) : changes);
   return 200;
 }
 

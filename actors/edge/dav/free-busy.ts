@@ -1,6 +1,6 @@
 /** The busy times of one calendar (RFC 4791 §7.10), and of people through the outbox (RFC 6638 §5). */
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
-import { freeBusyText } from '../../mail/calendar/busy.ts';
+import { type BusyPeriod, freeBusyText } from '../../mail/calendar/busy.ts';
 import {
   componentsOf,
   decodeCalendar,
@@ -15,7 +15,8 @@ import { allTime, instantOf } from '../../mail/calendar/occurrences.ts';
 import { Series } from '../../mail/calendar/series.ts';
 import { busyTimesIn, freeBusyOf, zoneOfUser } from '../../user-data/collection-access/free-busy.ts';
 import { handlesSharedBy } from '../../user-data/collection-access/home.ts';
-import { accountAt } from '../../user-data/collection-access/people.ts';
+import { accountAt, type User } from '../../user-data/collection-access/people.ts';
+import { hoursTextOf, offHoursIn } from '../../user-data/collection-access/working-hours.ts';
 import { rangeIn } from './item-queries.ts';
 import { DavError, type DavRequest, davLimits, type Reply } from './request.ts';
 import type { ResourceOf } from './resources.ts';
@@ -100,8 +101,15 @@ async function organiserIdOf({ context, user }: DavRequest, organiser: Property)
 export async function postToOutbox(request: DavRequest): Promise<Reply> {
   const { context, user } = request;
   const { uid, maskedUid, range, organiser, attendees } = await request.compute(() => questionOf(request.body));
+  const floatingZone = await zoneOfUser(context, user);
+  const hoursOf = async (owner: User): Promise<BusyPeriod[]> => {
+    const text = await hoursTextOf(context, owner);
+    const zone = text === '' ? null : ((await zoneOfUser(context, owner)) ?? floatingZone);
+    return (await offHoursIn(context, text, range, zone))?.map((each) => ({ ...each, type: 'BUSY-UNAVAILABLE' })) ?? [];
+  };
   const view = {
-    floatingZone: await zoneOfUser(context, user),
+    floatingZone,
+    hoursOf,
     ...(maskedUid !== '' && {
       except: { ...allTime, uid: maskedUid, organiserId: await organiserIdOf(request, organiser) },
     }),
@@ -116,7 +124,7 @@ export async function postToOutbox(request: DavRequest): Promise<Reply> {
         element('cal:recipient', href(attendee.value)),
         element('cal:request-status', requestStatuses[answer.status]),
         answer.status === 'known'
-          ? element('cal:calendar-data', escaped(freeBusyText(answer.periods, range, head)))
+          ? element('cal:calendar-data', escaped(freeBusyText([...answer.periods, ...answer.hours!], range, head)))
           : '',
       ];
       yield element('cal:response', parts.join(''));

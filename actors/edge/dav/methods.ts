@@ -24,8 +24,10 @@ export interface Method {
 type Report = (request: DavRequest, target: never, report: Element) => Reply | Promise<Reply> | AsyncIterable<string>;
 
 /** The value of the header DAV. */
-export const complianceClasses =
-  '1, 3, access-control, extended-mkcol, calendar-access, calendar-auto-schedule, addressbook, calendarserver-sharing, calendarserver-principal-property-search';
+export const complianceClasses: string = [
+  '1, 3, access-control, extended-mkcol, calendar-access, calendar-auto-schedule, addressbook',
+  'calendarserver-sharing, calendarserver-principal-property-search, inbox-availability',
+].join(', ');
 
 const reports: Readonly<Record<keyof typeof reportTargets, Report>> = {
   'cal:calendar-query': calendarQuery,

@@ -101,10 +101,10 @@ export class Series {
     if (master === undefined || start === null || id.isDate) return this.aligned(id);
 
     const onDay = (wallMs: number): Moment => this.aligned({ wallMs, isDate: true, ms: null, zone: null });
-    if (start.isDate)
-      return (this.#isFromExchange ??= master.properties.some(({ name }) => name.startsWith('X-MICROSOFT-')))
-        ? onDay(meantDayMs(id))
-        : this.aligned(id);
+    if (start.isDate) {
+      this.#isFromExchange ??= master.properties.some(({ name }) => name.startsWith('X-MICROSOFT-'));
+      return this.#isFromExchange ? onDay(meantDayMs(id)) : this.aligned(id);
+    }
 
     const exact = this.aligned(id);
     const midnight = [exact, id].find(({ wallMs }) => wallMs === midnightOf(wallMs));

@@ -22,8 +22,8 @@ import {
 } from './people.ts';
 import { floatingZoneOf, transparency } from './properties.ts';
 
-type FreeBusy =
-  | { readonly status: 'known'; readonly periods: readonly BusyPeriod[] }
+type FreeBusy<Hours> =
+  | { readonly status: 'known'; readonly periods: readonly BusyPeriod[]; readonly hours?: Hours }
   /** `unknownUser` also stands for an account whose times the user may not see. `unavailable` may pass. */
   | { readonly status: 'unknownUser' | 'unavailable' };
 
@@ -38,6 +38,11 @@ interface View {
   readonly floatingZone?: FloatingZone;
   readonly except?: Edited;
   readonly deadlineMs?: number;
+}
+
+interface PersonView<Hours> extends View {
+  /** Reads the working hours, which those may see who see the busy times. */
+  readonly hoursOf?: (owner: User) => Promise<Hours>;
 }
 
 const lookUpsMax = 200;
@@ -136,13 +141,13 @@ async function visibleCalendars(context: AccessContext, user: User, owner: User)
   return calendars.filter((_, at) => areVisible[at]);
 }
 
-async function readFreeBusy(
+async function readFreeBusy<Hours>(
   context: AccessContext,
   user: User,
   address: string,
   range: TimeRange,
-  view: View,
-): Promise<FreeBusy> {
+  { hoursOf, ...view }: PersonView<Hours>,
+): Promise<FreeBusy<Hours>> {
   const owner = await accountAt(context, address);
   const calendars = owner?.enabled === true ? await visibleCalendars(context, user, owner) : [];
   // Meetings arrive in the default calendar. Without it, the owner would look free.
@@ -154,14 +159,15 @@ async function readFreeBusy(
   const periods = await mapBounded(opaque, 1, (stored) =>
     busyTimesIn(context, ownHandle(owner, stored), range, { deadlineMs, ...view }),
   );
-  return { status: 'known', periods: mergedPeriods(periods.flat()) };
+  return { status: 'known', periods: mergedPeriods(periods.flat()), ...(hoursOf && { hours: await hoursOf(owner) }) };
 }
 
 /** @param address may start with `mailto:` */
-export const freeBusyOf = (
+export const freeBusyOf = <Hours>(
   context: AccessContext,
   user: User,
   address: string,
   range: TimeRange,
-  view: View = {},
-): Promise<FreeBusy> => readFreeBusy(context, user, address, range, view).catch(fallback({ status: 'unavailable' }));
+  view: PersonView<Hours> = {},
+): Promise<FreeBusy<Hours>> =>
+  readFreeBusy(context, user, address, range, view).catch(fallback({ status: 'unavailable' }));

@@ -1,9 +1,10 @@
 /** Long computations share a thread by client, one in each pass of the event loop. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as settled } from 'node:timers/promises';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { pacer } from '../../../runtime/threads/pacer.ts';
+
+const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 void test('one computation continues in each pass, and a client with many does not hold up another', async () => {
   let nowMs = 0;
@@ -26,9 +27,11 @@ void test('one computation continues in each pass, and a client with many does n
   const all = ['ann', 'ann', 'ann', 'ann', 'bob'].map(compute);
 
   const passes: string[] = [];
-  for (await settled(); wakes.length > 0; passes.push(steps.splice(0).join('+'))) {
+  await settled();
+  while (wakes.length > 0) {
     for (const wake of wakes.splice(0)) wake();
     await settled();
+    passes.push(steps.splice(0).join('+'));
   }
   await Promise.all(all);
   assert.equal(passes.join(' '), 'ann ann bob ann ann bob ann ann ann ann');

@@ -65,3 +65,21 @@ void test('a slot meets no busy time, and lies within the known period', () => {
   fc.assert(property, { seed: 1, numRuns: 50 });
   ok(count > 0);
 });
+
+void test('slots lie within the working hours of everyone, whatever the usual ones are', () => {
+  const between = (start: string, end: string) =>
+    periodOf({ ...friday, start: `2027-${start}:00:00`, end: `2027-${end}:00:00` });
+  const worksOnly = (start: string, end: string, isSet = true) => ({
+    periods: [between('03-26T00', start), between(end, '04-09T00')],
+    isSet,
+    timeZone: null,
+  });
+  const starts = (time: Parameters<typeof freeSlots>[0], from: string, ...hours: ReturnType<typeof worksOnly>[]) =>
+    freeSlots(time, from, [], fortnight, hours).map(({ start }) => start.slice(5, 16));
+
+  const saturday = [worksOnly('03-27T05', '03-27T08'), worksOnly('03-27T06', '03-27T20')];
+  deepEqual(starts(friday, '2027-03-26', ...saturday), ['03-27T06:00', '03-27T07:00']);
+  deepEqual(starts({ ...asAllDay(friday), timeZone: friday.timeZone }, '2027-03-26', ...saturday), ['03-27']);
+  deepEqual(starts(friday, '2027-03-26', saturday[0]!, worksOnly('03-29T09', '03-29T17')), []);
+  equal(starts(friday, '2027-03-27', worksOnly('03-29T09', '03-29T17', false))[0], '03-27T09:00');
+});

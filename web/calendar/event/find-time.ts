@@ -5,6 +5,7 @@ import type {
   BusyTime,
   CalendarMethods,
   EventTime,
+  OffHours,
   Period,
   Person,
 } from '../../../actors/edge/jmap/calendar/shapes.ts';
@@ -39,6 +40,7 @@ type BusyTimes = readonly BusyTime[] | 'unknown' | 'loading';
 
 interface Lookup {
   readonly timesOf: (person: Person) => BusyTimes;
+  readonly offHoursOf: (person: Person) => OffHours | null;
   readonly error: Error | null;
   readonly retry: () => void;
 }
@@ -63,7 +65,9 @@ function useBusyTimes({ event, fields }: Draft, people: readonly Person[], perio
     if (error !== null) return 'unknown';
     return value?.key === key ? (value.list.find((each) => each.email === email)?.busy ?? 'unknown') : 'loading';
   };
-  return useMemo(() => ({ timesOf, error, retry: reload }), [key, value, error]);
+  const offHoursOf = ({ email }: Person): OffHours | null =>
+    error === null && value?.key === key ? (value.list.find((each) => each.email === email)?.offHours ?? null) : null;
+  return useMemo(() => ({ timesOf, offHoursOf, error, retry: reload }), [key, value, error]);
 }
 
 /** Returns the state of each person at the time of the draft. */
@@ -83,10 +87,10 @@ interface Props {
   readonly onPick: (time: EventTime) => void;
 }
 
-type DayProps = Props & Pick<Lookup, 'timesOf'> & { readonly day: Day };
+type DayProps = Props & Pick<Lookup, 'timesOf' | 'offHoursOf'> & { readonly day: Day };
 
 /** One row for each person, in the event's time zone. A click moves the event; the keyboard has the slots and the time fields. */
-function Timeline({ draft, people, onPick, timesOf, day }: DayProps): VNode<any> {
+function Timeline({ draft, people, onPick, timesOf, offHoursOf, day }: DayProps): VNode<any> {
   const { time } = draft.fields;
   const timeZone = zoneOf(time);
   const own = periodOf(time);
@@ -121,14 +125,27 @@ function Timeline({ draft, people, onPick, timesOf, day }: DayProps): VNode<any>
       });
     return blocks.length > 0 ? blocks : h('span', { class: 'visually-hidden' }, words.states.free);
   };
+  const offBlocks = (person: Person): VNode<any>[] =>
+    (offHoursOf(person)?.periods ?? [])
+      .filter((each) => overlaps(each, shown))
+      .map((each) => block(each, 'off', words.offHours));
+  /** Shows the start of the event on the clock of a person in another zone. */
+  const localTime = (person: Person): VNode<any> | false => {
+    const zone = offHoursOf(person)?.timeZone ?? timeZone;
+    if (time.isAllDay || offsetMsAt(own.startMs, zone) === offsetMsAt(own.startMs, timeZone)) return false;
+
+    const start = dateFormat({ ...clock, timeZone: zone }).format(own.startMs);
+    return h('small', { class: 'muted' }, words.localTime(start, zone.split('/').at(-1)!.replaceAll('_', ' ')));
+  };
   const row = (person: Person): VNode<any> =>
     h(
       'div',
       { key: person.email, class: 'busy-row', role: 'group', 'aria-label': nameOf(person) },
-      h('bdi', { title: person.email }, nameOf(person)),
+      h('bdi', { title: person.email }, nameOf(person), localTime(person)),
       h(
         'div',
         { class: 'busy-track', onClick: pick },
+        offBlocks(person),
         content(timesOf(person)),
         isOnDay && block(own, 'own', words.thisEvent),
       ),
@@ -141,6 +158,7 @@ function Timeline({ draft, people, onPick, timesOf, day }: DayProps): VNode<any>
     own: words.thisEvent,
     busy: words.states.busy,
     tentative: words.states.tentative,
+    off: words.offHours,
     unknown: words.states.unknown,
   };
   return h(
@@ -171,6 +189,7 @@ function Slots({
   people,
   onPick,
   timesOf,
+  offHoursOf,
   day,
   period,
 }: DayProps & { readonly period: Period }): VNode<any> | null {
@@ -178,10 +197,16 @@ function Slots({
   const known = people.map(timesOf).filter((times) => typeof times !== 'string');
   const slots = useMemo(
     () =>
-      freeSlots(time, day < today() ? today() : day, known.flat(), {
-        ...period,
-        startMs: Math.max(period.startMs, Date.now()),
-      }),
+      freeSlots(
+        time,
+        day < today() ? today() : day,
+        known.flat(),
+        {
+          ...period,
+          startMs: Math.max(period.startMs, Date.now()),
+        },
+        people.flatMap((person) => offHoursOf(person) ?? []),
+      ),
     [time, day, timesOf],
   );
   if (known.length === 0) return null;
@@ -226,7 +251,7 @@ export function FindTime(props: Props): VNode<any> {
   }, []);
 
   const period = periodOf({ ...time, start: from, end: addDays(from, searchedDays) });
-  const { timesOf, error, retry } = useBusyTimes(draft, people, period);
+  const { timesOf, offHoursOf, error, retry } = useBusyTimes(draft, people, period);
   const unknown = people.filter((person) => timesOf(person) === 'unknown');
   const pickSlot = (slot: EventTime): void => {
     setDays({ day: slot.start.slice(0, 10), from });
@@ -248,10 +273,10 @@ export function FindTime(props: Props): VNode<any> {
       h(IconButton, { icon: 'right', label: words.later, onClick: () => show(addDays(day, 1)) }),
       h('h3', { 'aria-live': 'polite' }, formatDay(day, { dateStyle: 'full' })),
     ),
-    h(Timeline, { ...props, timesOf, day }),
+    h(Timeline, { ...props, timesOf, offHoursOf, day }),
     h(ErrorNotice, { error, retry }),
     unknown.length > 0 && h(Notice, { tone: 'warning' }, words.unknown(namesOf(unknown))),
-    h(Slots, { ...props, timesOf, day: from, period, onPick: pickSlot }),
+    h(Slots, { ...props, timesOf, offHoursOf, day: from, period, onPick: pickSlot }),
     repetition !== null && h('small', { class: 'muted' }, words.oneDate),
   );
 }

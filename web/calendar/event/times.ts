@@ -1,5 +1,5 @@
 /** Arithmetic on the times of one event, and the search for free slots. A wall time is `YYYY-MM-DDTHH:MM:SS`, or a date for its midnight. */
-import type { BusyTime, EventTime, Period } from '../../../actors/edge/jmap/calendar/shapes.ts';
+import type { BusyTime, EventTime, OffHours, Period } from '../../../actors/edge/jmap/calendar/shapes.ts';
 import { addDays, type Day } from '../days.ts';
 
 export const minuteMs = 60_000;
@@ -81,13 +81,36 @@ export function asTimed({ start, end }: EventTime, former: EventTime | null): Ev
 
 export const overlaps = (a: Period, b: Period): boolean => a.startMs < b.endMs && b.startMs < a.endMs;
 
-/** Returns free times of the event's length within working hours. A weekend day counts only if the search starts on it. */
-export function freeSlots(time: EventTime, from: Day, busy: readonly BusyTime[], known: Period): EventTime[] {
+/** An all-day event needs some working time. One that is longer than a working day needs only to start within it. */
+function isWithinHours(time: EventTime, period: Period, { periods }: OffHours): boolean {
+  if (time.isAllDay) return !periods.some(({ startMs, endMs }) => startMs <= period.startMs && endMs >= period.endMs);
+
+  const isLong = lengthMsOf(time) > (workingHours.end - workingHours.first) * hourMs;
+  const needed = { ...period, endMs: Math.max(period.startMs + 1, isLong ? period.startMs : period.endMs) };
+  return !periods.some((off) => overlaps(off, needed));
+}
+
+/**
+ * Returns free times of the event's length within everyone's working hours. If none are known, the usual ones apply in the event's
+ * zone. A weekend day on which the search starts counts as a working day for those who have set no hours.
+ */
+export function freeSlots(
+  time: EventTime,
+  from: Day,
+  busy: readonly BusyTime[],
+  known: Period,
+  offHours: readonly OffHours[] = [],
+): EventTime[] {
   const zoned = { ...time, timeZone: zoneOf(time) };
-  const firstMs = workingHours.first * hourMs;
-  const lastMs = Math.max(firstMs, workingHours.end * hourMs - lengthMsOf(time));
+  const isWeekend = (day: Day): boolean => new Date(day).getUTCDay() % 6 === 0;
 
   const slotsOn = (day: Day): EventTime[] => {
+    const hours = day === from && isWeekend(day) ? offHours.filter(({ isSet }) => isSet) : offHours;
+    const isUsual = hours.length === 0;
+    if (isUsual && day !== from && isWeekend(day)) return [];
+
+    const firstMs = isUsual ? workingHours.first * hourMs : 0;
+    const lastMs = isUsual ? Math.max(firstMs, workingHours.end * hourMs - lengthMsOf(time)) : dayMs - slots.stepMs;
     const found: EventTime[] = [];
     let earliestMs = known.startMs;
     for (let atMs = firstMs; atMs <= lastMs && found.length < slots.perDay; atMs += slots.stepMs) {
@@ -95,6 +118,7 @@ export function freeSlots(time: EventTime, from: Day, busy: readonly BusyTime[],
       const period = periodOf(movedTo(zoned, start));
       if (period.startMs < earliestMs || period.endMs > known.endMs || busy.some((each) => overlaps(each, period)))
         continue;
+      if (!hours.every((each) => isWithinHours(time, period, each))) continue;
 
       found.push(movedTo(time, start));
       earliestMs = period.endMs;
@@ -103,9 +127,7 @@ export function freeSlots(time: EventTime, from: Day, busy: readonly BusyTime[],
   };
 
   const all: EventTime[] = [];
-  for (let count = 0; count < slots.days && all.length < slots.total && !isBackwards(time); count++) {
-    const day = addDays(from, count);
-    if (count === 0 || new Date(day).getUTCDay() % 6 !== 0) all.push(...slotsOn(day));
-  }
+  for (let count = 0; count < slots.days && all.length < slots.total && !isBackwards(time); count++)
+    all.push(...slotsOn(addDays(from, count)));
   return all.slice(0, slots.total);
 }

@@ -77,7 +77,7 @@ function zoneLabel(zone: string): string {
   return (zoneLabels[zone] ??= `${parts.at(-1)} (${language === 'en' ? parts[0] : zoneName(zone)})`);
 }
 
-function zoneOptions(current: string | null): { value: string; label: string }[] {
+export function zoneOptions(current: string | null): { value: string; label: string }[] {
   const zones = new Set([viewerZone(), current ?? '', 'UTC', ...Intl.supportedValuesOf('timeZone')]);
   return [...zones]
     .map((value) => ({ value, label: zoneLabel(value) }))
@@ -126,6 +126,28 @@ export function TimeFields({ fields: { time, reminders }, change }: FieldsProps)
   );
 }
 
+interface DaysProps {
+  readonly label: string;
+  readonly days: readonly Weekday[];
+  readonly onChange: (days: Weekday[]) => void;
+}
+
+export function DayButtons({ label, days, onChange }: DaysProps): VNode<any> {
+  const dayButton = (day: Weekday): VNode<any> =>
+    h(
+      'button',
+      {
+        type: 'button',
+        class: 'button small',
+        title: weekdayName(day),
+        'aria-pressed': days.includes(day),
+        onClick: () => onChange(weekdays.filter((each) => days.includes(each) !== (each === day))),
+      },
+      weekdayName(day, 'short'),
+    );
+  return h('div', { class: 'row event-days', role: 'group', 'aria-label': label }, weekInOrder().map(dayButton));
+}
+
 const frequencies = ['daily', 'weekly', 'monthly', 'yearly'] as const;
 
 const ruleOf = (frequency: Repetition['frequency'], rest: Partial<Repetition> = {}): Repetition => ({
@@ -156,18 +178,6 @@ function customRule(rule: Repetition, start: string, setRule: (rule: Repetition)
   const labels = words.repetition;
   const set = (changed: Partial<Repetition>): void => setRule({ ...rule, ...changed });
   const days = rule.weekdays.length > 0 ? rule.weekdays : [weekdayOf(start)];
-  const dayButton = (day: Weekday): VNode<any> =>
-    h(
-      'button',
-      {
-        type: 'button',
-        class: 'button small',
-        title: weekdayName(day),
-        'aria-pressed': days.includes(day),
-        onClick: () => set({ weekdays: weekdays.filter((each) => days.includes(each) !== (each === day)) }),
-      },
-      weekdayName(day, 'short'),
-    );
 
   return h(
     'div',
@@ -180,7 +190,7 @@ function customRule(rule: Repetition, start: string, setRule: (rule: Repetition)
       onChange: (value) => setRule(ruleOf(value as Repetition['frequency'], { interval, count, until })),
     }),
     frequency === 'weekly' &&
-      h('div', { class: 'row', role: 'group', 'aria-label': labels.days }, weekInOrder().map(dayButton)),
+      h(DayButtons, { label: labels.days, days, onChange: (chosen) => set({ weekdays: chosen }) }),
     (frequency === 'monthly' || frequency === 'yearly') &&
       h(
         'div',

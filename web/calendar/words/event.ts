@@ -197,7 +197,17 @@ export const eventWords = translated('calendarEvent', {
     },
     leaveMeeting: 'Remove this meeting from your calendar?',
   },
+  workingHours: {
+    title: 'Working hours',
+    purpose: 'Colleagues see these hours when they look for a time. They can still invite you outside them.',
+    days: 'Working days',
+    noDay: 'Choose at least one day.',
+    save: 'Save',
+    remove: 'Remove my hours',
+  },
   findTime: {
+    offHours: 'Outside working hours',
+    localTime: (time: string, city: string) => `${time} in ${city}`,
     title: 'Find a time',
     earlier: 'Previous day',
     later: 'Next day',

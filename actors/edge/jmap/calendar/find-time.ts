@@ -8,11 +8,12 @@ import { lastTimeMs } from '../../../mail/calendar/values.ts';
 import { freeBusyOf } from '../../../user-data/collection-access/free-busy.ts';
 import { handleOf } from '../../../user-data/collection-access/home.ts';
 import { mayBook } from '../../../user-data/collection-access/membership.ts';
-import { accountById, queriesAtOnceMax } from '../../../user-data/collection-access/people.ts';
+import { accountById, queriesAtOnceMax, type User } from '../../../user-data/collection-access/people.ts';
 import { type Arguments, parseArguments } from '../call.ts';
 import type { CollectionContext } from './context.ts';
 import { zoneName } from './event-times.ts';
 import type { CalendarMethods } from './shapes.ts';
+import { offHoursOf } from './working-hours.ts';
 
 const limits = { people: 100, days: 62, peopleAtOnce: 4, answerMs: 20_000 };
 
@@ -38,15 +39,17 @@ export async function queryFreeBusy(
   const handle = except && (await handleOf(context, user, { type: 'calendar', name: except.collectionId }));
   const view = {
     floatingZone: timeZone,
+    hoursOf: (owner: User) => offHoursOf(context, owner, range),
     deadlineMs: clock.monotonicMs() + limits.answerMs,
     ...(handle && handle.right !== 'read' && { except: { ...except, organiserId: handle.owner.accountId } }),
   };
 
   const list = await mapBounded(emails, limits.peopleAtOnce, async (email) => {
     const answer = await freeBusyOf(context, user, email, range, view);
-    if (answer.status !== 'known') return { email, busy: null };
+    if (answer.status !== 'known') return { email, busy: null, offHours: null };
     return {
       email,
+      offHours: answer.hours ?? null,
       busy: answer.periods.map(({ startMs, endMs, type }) => ({
         startMs,
         endMs,

@@ -249,6 +249,22 @@ export interface BusyTime extends Period {
   readonly isTentative: boolean;
 }
 
+export interface WorkingHours {
+  readonly days: readonly Weekday[];
+  /** Such as `09:00`. An end that is not after the start is on the next day. */
+  readonly start: string;
+  readonly end: string;
+  readonly timeZone: string;
+}
+
+/** The times outside a person's working hours. */
+export interface OffHours {
+  readonly periods: readonly Period[];
+  /** False if the person has set none. They are then 9:00 to 17:00 from Monday to Friday. */
+  readonly isSet: boolean;
+  readonly timeZone: string | null;
+}
+
 export interface BookableRoom extends Person {
   readonly seats: number | null;
 }
@@ -301,8 +317,17 @@ export interface CalendarMethods {
       timeZone: string;
       except?: Period & { collectionId: string; uid: string };
     };
-    result: { readonly list: readonly { readonly email: string; readonly busy: readonly BusyTime[] | null }[] };
+    result: {
+      readonly list: readonly {
+        readonly email: string;
+        readonly busy: readonly BusyTime[] | null;
+        readonly offHours: OffHours | null;
+      }[];
+    };
   };
+  /** `hours` is null unless the user has set some. A client's hours that differ by day are returned as those of its first day. */
+  'WorkingHours/get': { args: object; result: { readonly hours: WorkingHours | null } };
+  'WorkingHours/set': { args: { hours: WorkingHours | null }; result: object };
   /** Lists the rooms that the user may book, by name. */
   'Room/query': { args: object; result: { readonly list: readonly BookableRoom[] } };
 }

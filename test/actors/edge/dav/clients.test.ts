@@ -2,8 +2,12 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import type { CollectionContext } from '../../../../actors/edge/jmap/calendar/context.ts';
+import { queryFreeBusy } from '../../../../actors/edge/jmap/calendar/find-time.ts';
+import { getWorkingHours, setWorkingHours } from '../../../../actors/edge/jmap/calendar/working-hours.ts';
 import { setShare } from '../../../../actors/user-data/collection-access/sharing.ts';
-import { type DavUser, davWorld, freeBusyRequest, sampleCard, sampleEvent } from './support.ts';
+import { collectionsOf } from '../../../../actors/user-data/collections/protocol.ts';
+import { calendarOf, type DavUser, davWorld, freeBusyRequest, sampleCard, sampleEvent, set } from './support.ts';
 
 const world = await davWorld();
 after(() => world.stop());
@@ -63,4 +67,49 @@ void test('a meeting is no conflict with itself, but only for those who may edit
   const grant = { grantee: `account:${cy.facts.accountId}`, address: cy.facts.address, right: 'write' } as const;
   await setShare(ann.context, ann.facts, { type: 'calendar', name: 'default' }, grant);
   assert.deepEqual(await busyLines(cy, request), []);
+});
+
+const pageOf = ({ context, facts }: DavUser) =>
+  ({ ...context, user: facts, call: { recheck: async () => {} } }) as unknown as CollectionContext;
+
+void test('the page and clients share working hours, which count in free/busy only once they are set', async () => {
+  const [ann, bob] = [await world.addDavUser(), await world.addDavUser()];
+  const inbox = `${ann.calendars}inbox/`;
+  const unavailable = async () =>
+    (await busyLines(bob, freeBusyRequest(bob.facts.address, ann.facts.address))).slice(0, 2);
+  const { core, options } = ann.context;
+  await core.ask(collectionsOf(ann.facts.mailboxId), { kind: 'setReminderZone', zone: 'Asia/Tokyo' }, options);
+  assert.deepEqual(await unavailable(), []);
+
+  // 1 March 2040 is a Thursday.
+  await setWorkingHours(pageOf(ann), {
+    hours: { days: ['FR'], start: '22:00', end: '06:00', timeZone: 'Europe/Berlin' },
+  });
+  assert.deepEqual(await unavailable(), [
+    'BUSY-UNAVAILABLE:20400301T000000Z/20400302T210000Z',
+    'BUSY-UNAVAILABLE:20400303T050000Z/20400309T210000Z',
+  ]);
+  const [row] = await ann.propfind(inbox, 0, 'cs:calendar-availability');
+  assert.match(row!.values['cs:calendar-availability']!, /BEGIN:VTIMEZONE.*BYDAY=FR\r\nEND:AVAILABLE/s);
+
+  const times = ['DTSTART;TZID=Asia/Tokyo:20200106T080000', 'DURATION:PT4H', 'RRULE:FREQ=WEEKLY;BYDAY=MO,TH'];
+  const text = calendarOf('BEGIN:VAVAILABILITY', 'BEGIN:AVAILABLE', ...times, 'END:AVAILABLE', 'END:VAVAILABILITY');
+  await ann.proppatch(inbox, set(`<cs:calendar-availability>${text}</cs:calendar-availability>`));
+  assert.deepEqual(await getWorkingHours(pageOf(ann), {}), {
+    hours: { days: ['MO', 'TH'], start: '08:00', end: '12:00', timeZone: 'Asia/Tokyo' },
+  });
+
+  await setWorkingHours(pageOf(ann), { hours: null });
+  assert.deepEqual(await unavailable(), []);
+  const day = { startMs: Date.UTC(2040, 2, 1), endMs: Date.UTC(2040, 2, 2) };
+  const emails = [ann.facts.address, bob.facts.address];
+  const { list } = await queryFreeBusy(pageOf(bob), { ...day, emails, timeZone: 'UTC' });
+  assert.deepEqual(
+    list.map(({ offHours }) => offHours),
+    [{ periods: [{ ...day, startMs: Date.UTC(2040, 2, 1, 8) }], isSet: false, timeZone: 'Asia/Tokyo' }, null],
+  );
+  for (const wrong of [{ days: [] }, { start: '24:00' }, { timeZone: 'Mars' }]) {
+    const hours = { days: ['MO'], start: '09:00', end: '17:00', timeZone: 'UTC', ...wrong };
+    await assert.rejects(setWorkingHours(pageOf(ann), { hours }), new RegExp(Object.keys(wrong)[0]!));
+  }
 });

@@ -212,6 +212,8 @@ function callsWith(ids: Ids, accountId: string, other: string): Record<string, o
   add('Preferences/get', {});
   add('Preferences/set', {});
   add('Person/query', { text: 'top' }, { text: 'top@example.com' });
+  add('WorkingHours/get', {});
+  add('WorkingHours/set', { hours: null });
   add('FreeBusy/query', { emails: ['ann@example.org'], startMs: 0, endMs: 1, timeZone: 'UTC' });
   add('Room/query', {});
   add('Snooze/prepare', {});

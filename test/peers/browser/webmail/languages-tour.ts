@@ -124,6 +124,7 @@ const walks: Readonly<Record<string, Walk>> = {
   calendars: [
     week,
     ...collectionDialogs('calendar'),
+    ...dialogs('collections.calendar.manage', 'calendarEvent.workingHours.title'),
     ...dialogs('collections.calendar.addOther', 'collections.feed.title'),
   ],
   event: [
