@@ -23,8 +23,7 @@ export const contacts: Pages = {
       removes: (items) =>
         `Der Kalender wird samt ${counted(items, { one: '# Termin', other: '# Terminen' })} auf all Ihren Geräten gelöscht.`,
       import: 'Termine importieren',
-      formats:
-        'Eine .ics- oder .csv-Datei oder die .zip-Datei von Google. Ein Import lädt keine Gäste ein und bucht keine Räume.',
+      formats: 'Eine .ics- oder .csv-Datei oder die .zip-Datei von Google. Ein Import lädt keine Gäste ein.',
       asInFile: 'Die im Archiv genannten Kalender',
       noneInFile: 'Die Datei enthält keine Termine.',
       exported: (items) => `${events(items)} exportiert.`,
@@ -98,7 +97,7 @@ export const contacts: Pages = {
       shared: 'Andere verlieren ihren Zugriff und erhalten ihn durch eine Wiederherstellung nicht zurück.',
       cancel: (meetings) =>
         `${counted(meetings, { one: '# anstehende Besprechung', other: '# anstehende Besprechungen' })} absagen, die Sie organisieren`,
-      ifCancelled: 'Gäste werden informiert und Räume werden frei. Eine Wiederherstellung lädt sie nicht erneut ein.',
+      ifCancelled: 'Gäste werden informiert und Räume werden frei. Eine Wiederherstellung lädt sie erneut ein.',
       ifKept: 'Gäste werden nicht informiert und behalten die Besprechungen. Räume bleiben gebucht.',
       cancelling: 'Besprechungen werden abgesagt…',
       done: (title) => `„${title}“ gelöscht.`,
@@ -197,7 +196,8 @@ export const contacts: Pages = {
       recoverOne: (title) => `${title} wiederherstellen`,
       recovered: 'Wiederhergestellt',
       older: 'Ältere anzeigen',
-      meetings: 'Gäste wurden nicht erneut eingeladen und Räume nicht erneut gebucht.',
+      reinvited: 'Die Gäste wurden erneut eingeladen.',
+      withoutRoom: 'Ein Raum hat abgelehnt. Öffnen Sie den Termin und wählen Sie einen anderen.',
     },
     phone: {
       title: 'Handy einrichten',

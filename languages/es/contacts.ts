@@ -17,8 +17,7 @@ export const contacts: Pages = {
       removes: (items) =>
         `Se eliminará el calendario, con ${counted(items, { one: '# evento', other: '# eventos' })}, de todos tus dispositivos.`,
       import: 'Importar eventos',
-      formats:
-        'Un archivo .ics o .csv, o el .zip de Google. Al importar no se envían invitaciones ni se reservan salas.',
+      formats: 'Un archivo .ics o .csv, o el .zip de Google. Al importar no se envían invitaciones.',
       asInFile: 'Los calendarios indicados en el archivo',
       noneInFile: 'El archivo no contiene eventos.',
       exported: (items) => counted(items, { one: '# evento exportado.', other: '# eventos exportados.' }),
@@ -92,7 +91,7 @@ export const contacts: Pages = {
       shared: 'Los demás pierden el acceso, y la recuperación no se lo devuelve.',
       cancel: (meetings) =>
         `Cancelar ${counted(meetings, { one: '# reunión futura', other: '# reuniones futuras' })} que organizas`,
-      ifCancelled: 'Se avisa a los invitados y se liberan las salas. La recuperación no vuelve a invitarlos.',
+      ifCancelled: 'Se avisa a los invitados y se liberan las salas. La recuperación vuelve a invitarlos.',
       ifKept: 'No se avisa a los invitados, que conservan las reuniones. Las salas siguen reservadas.',
       cancelling: 'Cancelando reuniones…',
       done: (title) => `Se eliminó “${title}”.`,
@@ -189,7 +188,8 @@ export const contacts: Pages = {
       recoverOne: (title) => `Recuperar ${title}`,
       recovered: 'Recuperado',
       older: 'Mostrar anteriores',
-      meetings: 'No se volvió a invitar a nadie ni a reservar ninguna sala.',
+      reinvited: 'Se volvió a enviar la invitación a los invitados.',
+      withoutRoom: 'Una sala ha rechazado la reserva. Abre el evento y elige otra.',
     },
     phone: {
       title: 'Configurar un teléfono',

@@ -20,8 +20,7 @@ export const contacts: Pages = {
       noneToAdd: 'Il n’y a ni salle ni agenda à ajouter. Les agendas partagés avec vous apparaissent automatiquement.',
       removes: (items) => `L’agenda sera supprimé de tous vos appareils, avec ${agreed(items, 'événement')}.`,
       import: 'Importer des événements',
-      formats:
-        'Un fichier .ics ou .csv, ou le .zip de Google. L’importation n’invite personne et ne réserve aucune salle.',
+      formats: 'Un fichier .ics ou .csv, ou le .zip de Google. L’importation n’invite personne.',
       asInFile: 'Les agendas indiqués dans l’archive',
       noneInFile: 'Le fichier ne contient aucun événement.',
       exported: (items) => `${agreed(items, 'événement', 'exporté')}.`,
@@ -93,8 +92,7 @@ export const contacts: Pages = {
       kept: (period) => `Vous pourrez le récupérer pendant ${period}.`,
       shared: 'Les autres personnes perdront leur accès, et une récupération ne le rétablira pas.',
       cancel: (meetings) => `Annuler ${agreed(meetings, 'réunion')} à venir que vous organisez`,
-      ifCancelled:
-        'Les invités seront avertis et les salles libérées. Une récupération ne renverra pas les invitations.',
+      ifCancelled: 'Les invités seront avertis et les salles libérées. Une récupération renverra les invitations.',
       ifKept: 'Les invités ne seront pas avertis et garderont les réunions. Les salles resteront réservées.',
       cancelling: 'Annulation des réunions…',
       done: (title) => `«\u00a0${title}\u00a0» a été supprimé.`,
@@ -193,7 +191,8 @@ export const contacts: Pages = {
       recoverOne: (title) => `Récupérer ${title}`,
       recovered: 'Récupéré',
       older: 'Voir les plus anciens',
-      meetings: 'Personne n’a été réinvité et aucune salle n’a été réservée à nouveau.',
+      reinvited: 'Les invités ont été réinvités.',
+      withoutRoom: 'Une salle a refusé. Ouvrez l’événement et choisissez-en une autre.',
     },
     phone: {
       title: 'Configurer un téléphone',

@@ -17,7 +17,7 @@ export const contacts: Pages = {
       removes: (items) =>
         `Isso exclui o calendário, com ${counted(items, { one: '# evento', other: '# eventos' })}, de todos os seus dispositivos.`,
       import: 'Importar eventos',
-      formats: 'Um arquivo .ics ou .csv, ou o .zip do Google. A importação não envia convites nem reserva salas.',
+      formats: 'Um arquivo .ics ou .csv, ou o .zip do Google. A importação não envia convites.',
       asInFile: 'Os calendários indicados no arquivo',
       noneInFile: 'O arquivo não contém eventos.',
       exported: (items) => counted(items, { one: '# evento exportado.', other: '# eventos exportados.' }),
@@ -91,7 +91,7 @@ export const contacts: Pages = {
       shared: 'As outras pessoas perdem o acesso, e a recuperação não o devolve.',
       cancel: (meetings) =>
         `Cancelar ${counted(meetings, { one: '# reunião futura', other: '# reuniões futuras' })} que você organiza`,
-      ifCancelled: 'Os convidados são avisados e as salas são liberadas. A recuperação não os convida de novo.',
+      ifCancelled: 'Os convidados são avisados e as salas são liberadas. A recuperação os convida de novo.',
       ifKept: 'Os convidados não são avisados e mantêm as reuniões. As salas continuam reservadas.',
       cancelling: 'Cancelando reuniões…',
       done: (title) => `Você excluiu “${title}”.`,
@@ -188,7 +188,8 @@ export const contacts: Pages = {
       recoverOne: (title) => `Recuperar ${title}`,
       recovered: 'Recuperado',
       older: 'Mostrar anteriores',
-      meetings: 'Ninguém foi convidado de novo, e nenhuma reserva de sala foi refeita.',
+      reinvited: 'O convite foi enviado de novo aos convidados.',
+      withoutRoom: 'Uma sala recusou a reserva. Abra o evento e escolha outra.',
     },
     phone: {
       title: 'Configurar um celular',

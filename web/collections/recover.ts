@@ -61,14 +61,22 @@ function DeletedRow({ type, onChange, entry }: Props & { readonly entry: Deleted
 
   // It continues after the dialog has closed, so that no calendar stays half recovered.
   const recover = async (): Promise<void> => {
-    const total = { restored: 0, meetings: 0, problems: new Set<string>(), after: null as string | null };
+    const total = {
+      restored: 0,
+      reinvited: 0,
+      withoutRoom: 0,
+      problems: new Set<string>(),
+      after: null as string | null,
+    };
     do {
       const step = await manage('DeletedItem/recover', { id: entry.id, after: total.after });
       total.restored += step.restored;
-      total.meetings += step.meetings;
+      total.reinvited += step.reinvited;
+      total.withoutRoom += step.withoutRoom;
       total.after = step.next;
       for (const problem of step.problems) total.problems.add(explain('notRecovered', problem));
-      setOutcome(`${words[type].recovered(total.restored)} ${total.meetings > 0 ? text.meetings : ''}`);
+      const notes = [total.reinvited > 0 && text.reinvited, total.withoutRoom > 0 && text.withoutRoom];
+      setOutcome([words[type].recovered(total.restored), ...notes].filter(Boolean).join(' '));
     } while (total.after !== null);
 
     await onChange();

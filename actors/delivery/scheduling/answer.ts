@@ -6,7 +6,7 @@ import { newProperty, withAdded } from '../../mail/calendar/edit.ts';
 import type { Answer } from '../../mail/calendar/invitation.ts';
 import { withDefaultReminders } from '../../user-data/collection-access/default-reminders.ts';
 import { partyAt } from '../../user-data/collection-access/people.ts';
-import { applyMessage, stampOf, type Version } from './apply.ts';
+import { applyMessage, lastStampOf, stampOf, type Version } from './apply.ts';
 import { confirmedSequenceOf, organisedOf, withNotesOf } from './guest-copy.ts';
 import {
   answerIn,
@@ -33,6 +33,7 @@ import {
   putOf,
   tasksFor,
   untilWritten,
+  withReceipt,
   write,
 } from './stored.ts';
 
@@ -46,6 +47,8 @@ interface Answering {
   readonly comment?: string | undefined;
   /** True if the user has confirmed that an outside meeting has a new organiser. */
   readonly takesOver?: boolean | undefined;
+  /** The message with the invitation, whose recall then reaches the event. */
+  readonly emailId?: string | undefined;
 }
 
 /** The state of an invitation in the calendar. */
@@ -139,7 +142,7 @@ export async function standingOf(
  */
 export async function answerInvitation(
   context: SchedulingContext,
-  { account, text, address, answer, comment, takesOver }: Answering,
+  { account, text, address, answer, comment, takesOver, emailId }: Answering,
 ): Promise<void> {
   const owner = account.mailboxId;
   const message = new Meeting(checkedItem(Meeting.of(text).text, 'calendar').component);
@@ -190,8 +193,10 @@ export async function answerInvitation(
       ...(comment ? { comment } : {}),
     });
     const filed = copy ? next : new Meeting(await withDefaultReminders(context, account, next.calendar));
-    // The unchanged memo makes this write fail if a CANCEL has arrived meanwhile.
-    await write(context, owner, { changes: [putOf(copy, filed, false)], tasks, memo });
+    const receipts = emailId === undefined ? memo.value.receipts : withReceipt(memo.value.receipts, emailId);
+    const value = { ...memo.value, receipts, ...(!copy && { createdMs: lastStampOf(message) }) };
+    // The memo also makes this write fail if a CANCEL has arrived meanwhile.
+    await write(context, owner, { changes: [putOf(copy, filed, false)], tasks, memo: { ...memo, value } });
     return tasks;
   });
 

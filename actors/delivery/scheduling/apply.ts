@@ -66,6 +66,7 @@ const versionsMax = 100;
 const validAnswer = /^(?:ACCEPTED|DECLINED|TENTATIVE|DELEGATED|NEEDS-ACTION|COMPLETED|IN-PROCESS)$/;
 
 export const stampOf = (part: Component): number => wallTimeOf(textOf(part, 'DTSTAMP')) ?? 0;
+export const lastStampOf = ({ parts }: Meeting): number => Math.max(0, ...[...parts.values()].map(stampOf));
 
 function isOutdated(stored: Meeting, versions: Versions, { method }: Arrival, key: Key, part: Component): boolean {
   const sequence = sequenceOf(part);

@@ -8,7 +8,7 @@ import { tlsRequestOf, type WithTlsRequest } from '../../mail/tls-request.ts';
 import { withDefaultReminders } from '../../user-data/collection-access/default-reminders.ts';
 import { accountAt, isSameDomain, roomOf } from '../../user-data/collection-access/people.ts';
 import { withValue } from '../../mail/calendar/edit.ts';
-import { applyMessage } from './apply.ts';
+import { applyMessage, lastStampOf } from './apply.ts';
 import { tasksForAssistants } from './assistants.ts';
 import { answerIn, isCancelled, type Key, Meeting, mapPeople, unanswered, withAnswer } from './meeting.ts';
 import { digestOf, type ItipMessage, exceptionsMax, type SchedulingContext, taskOf } from './message.ts';
@@ -23,9 +23,11 @@ import {
   isOwnAddress,
   newId,
   putOf,
+  receiptOf,
   removalOf,
   tasksFor,
   untilWritten,
+  withReceipt,
   type Write,
   write,
 } from './stored.ts';
@@ -63,8 +65,6 @@ interface Step extends Delivery {
   readonly wasRemoved: boolean;
 }
 
-/** A sender's tasks run in order, so only a runner that has outlived its claim needs any but the last. */
-const receiptsMax = 16;
 /** Showing each answer to each attendee costs the square of their number. */
 const sharingAttendeesMax = 50;
 
@@ -193,7 +193,7 @@ export async function receive(
   const owner = account.mailboxId;
   const given = new Meeting(checkedItem(message.text, 'calendar').component);
   const room = await roomOf(context, account);
-  const receipt = digestOf(delivery.id).slice(0, 16);
+  const receipt = receiptOf(delivery.id);
   const unchanged = { isAuthorised: true, isRoom: room !== null, queues: [] };
   if (given.exceptionCount > exceptionsMax) return { ...unchanged, isAuthorised: false };
 
@@ -235,9 +235,11 @@ export async function receive(
     const next = isFirst ? new Meeting(await withDefaultReminders(context, account, current.calendar)) : current;
     const step = { ...delivery, account, own, copy, sent, next, wasRemoved };
     const parts = room && method !== 'REPLY' ? await forRoom(context, room, step) : forPerson(context, step);
+    const createdMs = isFirst ? lastStampOf(sent) : memo.value.createdMs;
     const value: History = {
-      receipts: [...memo.value.receipts, receipt].slice(-receiptsMax),
+      receipts: withReceipt(memo.value.receipts, delivery.id),
       versions: applied.versions,
+      ...(createdMs !== undefined && { createdMs }),
       ...(removedSequence !== undefined && { removedSequence }),
     };
     const isNews = !delivery.isQuiet && !delivery.sendsNoMail && (isDirect || Boolean(parts.changes?.length));

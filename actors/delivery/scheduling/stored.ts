@@ -47,6 +47,8 @@ export interface History {
   readonly versions: readonly Version[];
   /** The SEQUENCE at which the owner has cancelled or declined the meeting by removing it. The sender is the organiser. */
   readonly removedSequence?: number | undefined;
+  /** The DTSTAMP of the message that has put the copy into the calendar. */
+  readonly createdMs?: number | undefined;
   /** The DTSTAMP of the last message, if the sender is the owner. */
   readonly sentMs?: number;
 }
@@ -59,6 +61,8 @@ export type Write = Partial<Omit<Extract<CollectionsCommand, { kind: 'write' }>,
 
 const defaultCalendar: CollectionName = { type: 'calendar', name: 'default' };
 const attemptsMax = 12;
+/** A sender's tasks run in order, so only a recall, or a runner that has outlived its claim, needs any but the last. */
+const receiptsMax = 16;
 const lastWork = new WeakMap<SchedulingContext['core'], Map<string, Promise<unknown>>>();
 
 export const newId = ({ random }: SchedulingContext): string => Buffer.from(random.bytes(12)).toString('hex');
@@ -91,6 +95,12 @@ export async function copiesOf({ core, options }: SchedulingContext, owner: stri
   );
   return found.map((each) => ({ ...each, meeting: Meeting.of(each.item.text) }));
 }
+
+/** @param id that of a delivery, which for mail is the id of the message and the address that it has reached */
+export const receiptOf = (id: string): string => digestOf(id).slice(0, 16);
+
+export const withReceipt = (receipts: readonly string[], id: string): readonly string[] =>
+  [...new Set([...receipts, receiptOf(id)])].slice(-receiptsMax);
 
 export async function historyOf(
   { core, options }: SchedulingContext,

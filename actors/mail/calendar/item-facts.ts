@@ -18,3 +18,8 @@ export interface ItemFacts {
   /** Any of its components is PRIVATE or CONFIDENTIAL. */
   readonly isPrivate: boolean;
 }
+
+/** The line that marks what is left of an event whose invitation was recalled. Such a deleted item is never recovered. */
+export const recalledMark = 'X-RINGPOST-RECALLED';
+
+export const isRecalled = ({ text }: { readonly text: string }): boolean => text.includes(`\n${recalledMark}:`);

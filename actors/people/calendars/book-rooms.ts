@@ -74,8 +74,8 @@ export class RoomBooker {
     return found.filter((each) => each !== null);
   }
 
-  /** Only the organiser can book. A guest's copy shows a room as unanswered unless the room holds the meeting. */
-  async checkAsGuest(meeting: Meeting): Promise<Meeting> {
+  /** Shows each room as unanswered that does not hold the meeting. */
+  async withoutLostRooms(meeting: Meeting): Promise<Meeting> {
     let checked = meeting;
     for (const { address, account, room } of await this.attendantsOf(meeting))
       if (room !== null && (await copyOf(this.#context, account.mailboxId, meeting.uid)) === undefined)

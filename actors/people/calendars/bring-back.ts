@@ -1,12 +1,13 @@
 /**
  * Adds the collections and items that an account lacks, from its deleted items, a backup or a removed account.
  *
- * It overwrites nothing and sends no invitation, so it can be repeated. No share returns, and no item gains a reader.
+ * It overwrites nothing, so it can be repeated. No share returns, and no item gains a reader. `recover-meetings.ts` decides who is told.
  * A meeting names the people whom it meant, also if their addresses have changed hands since (`moved-since.ts`).
  */
 import { errorData, fallback } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { pagesOf } from '../../../runtime/base/pages.ts';
+import { isRecalled } from '../../mail/calendar/item-facts.ts';
 import {
   type Collection,
   type CollectionName,
@@ -14,6 +15,7 @@ import {
   type FormerCollection,
   type Kept,
   type StoredItem,
+  type Task,
 } from '../../user-data/collections/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { ask, query } from '../../operations/calls/directory.ts';
@@ -26,10 +28,14 @@ const itemsAtOnceMax = 16;
 export interface FormerItem extends Omit<StoredItem, 'sizeBytes' | 'modifiedMs'> {
   /** Until this time, its addresses have followed their owners. Null if an older command does not say. */
   readonly asOfMs: number | null;
+  /** It was deleted, and not as a part of its collection. */
+  readonly wasDeletedAlone?: boolean;
 }
 
 export const itemsAmong = (kept: readonly Kept[]): FormerItem[] =>
-  kept.flatMap(({ item, keptMs }) => (item === null ? [] : { ...item, asOfMs: keptMs }));
+  kept.flatMap(({ item, keptMs, wentWithCollection }) =>
+    item === null || isRecalled(item) ? [] : { ...item, asOfMs: keptMs, wasDeletedAlone: !wentWithCollection },
+  );
 
 export interface Target {
   readonly context: RecoveryContext;
@@ -109,15 +115,20 @@ export async function bringBack(
   if (current === undefined) result.created.push(collection.name);
   if (!isDryRun) await prepare(target, former, collection, current);
 
-  const checkRoom =
-    former.type === 'calendar' ? await (await import('./meetings.ts')).roomCheckOf(context, mailboxId) : null;
+  const meetings = former.type === 'calendar' ? await import('./meetings.ts') : null;
+  const checkRoom = (await meetings?.roomCheckOf(context, mailboxId)) ?? null;
+  const recoverer = await meetings?.recovererOf(context, mailboxId, isDryRun);
   const moved = former.type === 'calendar' ? new (await import('./moved-since.ts')).MovedAddresses(target) : null;
   await mapBounded(missing, checkRoom === null ? itemsAtOnceMax : 1, async (stored) => {
     try {
       const item = (await moved?.applyTo(stored)) ?? stored;
       const condition = await checkRoom?.(item.text);
-      if (!isDryRun) await add(target, collection, item, condition);
+      const outcome = await recoverer?.recover(item, (next, tasks) => add(target, collection, next, { tasks }));
+      if (outcome === undefined && !isDryRun) await add(target, collection, item, condition);
+
       result.restored++;
+      if (outcome?.isReinvited) result.reinvited++;
+      if (outcome?.lacksRoom) result.withoutRoom++;
       if (item.scheduleTag !== null) result.meetings++;
       if (item !== stored) result.readdressed++;
     } catch (error) {
@@ -134,12 +145,12 @@ async function add(
   { context, mailboxId }: Target,
   collection: CollectionName,
   item: FormerItem,
-  condition?: { readonly ifState?: string },
+  more?: { readonly ifState?: string; readonly tasks?: readonly Task[] },
 ): Promise<void> {
   const { text, etag, scheduleTag, facts } = item;
   const put = (name: string): Promise<unknown> => {
     const change = { kind: 'put', collection, name, text, etag, scheduleTag, facts, ifEtag: null } as const;
-    return ask(context, collectionsOf(mailboxId), { kind: 'write', viewer, changes: [change], ...condition });
+    return ask(context, collectionsOf(mailboxId), { kind: 'write', viewer, changes: [change], ...more });
   };
 
   const isNameTaken = (await put(item.name).catch(fallback(null, 'itemChanged'))) === null;

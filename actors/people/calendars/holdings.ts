@@ -2,7 +2,7 @@
 import { fallback } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
-import { withoutMail } from '../../delivery/scheduling/message.ts';
+import { type MeetingChange, withoutMail } from '../../delivery/scheduling/message.ts';
 import { collectionsOf, feedLimits, type Task } from '../../user-data/collections/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { ask, query } from '../../operations/calls/directory.ts';
@@ -44,7 +44,7 @@ const collectionsHolding: Holding = {
     await followInMeetings(context, { from, names: [from], to: owner.address, cause: 'restore' });
     return failures.map(({ what, problem }) => `Calendars and contacts: ${what}: ${problem}`);
   },
-  back: always(returns('No invitation is sent.')),
+  back: always(returns()),
 };
 
 export const meetingsHolding: Holding = {
@@ -72,7 +72,7 @@ export const meetingsHolding: Holding = {
           `It ${label}. Their rooms stay booked. Before a removal, "ringpost account offboard" can hand them over or cancel them.`,
       ),
   },
-  back: always(returns('No invitation is sent.')),
+  back: always(returns('Guests are invited again only if the deletion of a meeting has cancelled it.')),
 };
 
 /** Returns each task that would send mail, in the form in which it sends none. */
@@ -82,7 +82,9 @@ async function silencedTasks(context: PeopleContext, mailboxId: string): Promise
     const page: readonly Task[] = await query(context, collectionsOf(mailboxId), { kind: 'tasks', after });
     if (page.length === 0) return [...found.values()];
 
-    for (const task of page.flatMap((each) => withoutMail(each) ?? [])) found.set(task.id, task);
+    // A repeated offboarding must not stop the messages of the first.
+    const own = page.filter(({ payload }) => (payload as { change?: MeetingChange }).change?.isByOperator !== true);
+    for (const task of own.flatMap((each) => withoutMail(each) ?? [])) found.set(task.id, task);
     after = page.at(-1)!.id;
   }
 }

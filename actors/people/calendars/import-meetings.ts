@@ -9,7 +9,15 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { adoptionOf } from '../../delivery/scheduling/former-organiser.ts';
 import { isComing } from '../../delivery/scheduling/hand-over.ts';
-import { addressOf, having, Meeting, mapPeople, sequenceOf, withSequence } from '../../delivery/scheduling/meeting.ts';
+import {
+  addressOf,
+  having,
+  Meeting,
+  mapPeople,
+  sequenceOf,
+  withoutRecords,
+  withSequence,
+} from '../../delivery/scheduling/meeting.ts';
 import type { SchedulingContext } from '../../delivery/scheduling/message.ts';
 import { isRoomLine } from '../../delivery/scheduling/room-requests.ts';
 import {
@@ -84,7 +92,7 @@ function adopted(meeting: Meeting, { address, displayName }: User, isGuest: bool
     return isGuest ? null : having(withAddress(attendee, address), 'CN', displayName);
   };
   return meeting.map((part) => {
-    const organised = mapPeople(part, 'ORGANIZER', () => line);
+    const organised = mapPeople(withoutRecords(part), 'ORGANIZER', () => line);
     return withSequence(mapPeople(organised, 'ATTENDEE', replace), sequenceOf(part) + 1);
   });
 }
@@ -140,7 +148,7 @@ async function decide(job: Import, stored: Meeting, given: Meeting): Promise<Set
 
   const asGuest = async (more: MeetingOutcome): Promise<Settled> => ({
     ...more,
-    meeting: await booker.checkAsGuest(meeting),
+    meeting: await booker.withoutLostRooms(meeting),
   });
   const organiser = identityOf(meeting.organiserLine!);
   const isClaimed = claimed.has(organiser);

@@ -1,18 +1,20 @@
 /** The steps of account commands that need the scheduling code: a leaver's meetings, and the bookings of a room. */
 import { formatPlural } from '../../../runtime/cli/units.ts';
-import { comingMeetings, handOverMeetings } from '../../delivery/scheduling/hand-over.ts';
-import { isCancelled, Meeting } from '../../delivery/scheduling/meeting.ts';
+import { comingMeetings, type HandedOver, handOverMeetings, isComing } from '../../delivery/scheduling/hand-over.ts';
+import { Meeting } from '../../delivery/scheduling/meeting.ts';
 import type { SchedulingContext } from '../../delivery/scheduling/message.ts';
 import { requireFreeRoom } from '../../delivery/scheduling/rooms.ts';
 import { accounts } from '../../directory/account/protocol.ts';
-import { eachOccurrence } from '../../mail/calendar/occurrences.ts';
 import { accountOfMailbox, roomOf } from '../../user-data/collection-access/people.ts';
 import { accountOf, query } from '../../operations/calls/directory.ts';
 import type { Lockdown } from '../life-cycle/ending.ts';
 import type { Account } from '../life-cycle/holding.ts';
 import { itemPages } from './bring-back.ts';
+import { MeetingRecoverer } from './recover-meetings.ts';
 import type { RecoveryContext } from '../../operations/calls/collections.ts';
 import type { PeopleContext } from '../context.ts';
+
+const addressesShownMax = 50;
 
 const schedulingOf = (context: RecoveryContext): SchedulingContext => ({
   ...context,
@@ -24,6 +26,20 @@ export async function countMeetings(context: PeopleContext, account: Account): P
   let count = 0;
   for await (const _ of comingMeetings(schedulingOf(context), { ...account, displayName: '' })) count++;
   return count;
+}
+
+function describeTold({ told, unreached, waiting }: HandedOver): string[] {
+  const sentence = (label: string, addresses: ReadonlySet<string>): string[] => {
+    const more = addresses.size > addressesShownMax ? ` and ${addresses.size - addressesShownMax} more` : '';
+    return addresses.size === 0
+      ? []
+      : [`${label}: ${[...addresses].sort().slice(0, addressesShownMax).join(', ')}${more}.`];
+  };
+  return [
+    ...sentence('Told', told),
+    ...sentence('Still waiting or held for review', waiting),
+    ...sentence('Not reached, so tell them yourself', unreached),
+  ];
 }
 
 /** @param colleague null cancels the meetings */
@@ -51,20 +67,28 @@ export async function passMeetings(
     const factsOf = ({ accountId }: Pick<Account, 'accountId'>) =>
       query(context, accounts.ref(accountId), { kind: 'facts' });
     const to = colleague === null ? null : await factsOf(await accountOf(context, colleague));
-    await handOverMeetings(schedulingOf(context), { from: await factsOf(account), to });
+    const done = await handOverMeetings(schedulingOf(context), { from: await factsOf(account), to });
+    // The report takes the change after this step.
+    change.label = formatPlural(done.count, 'coming meeting');
+    change.effect = [change.effect, ...describeTold(done)].join(' ');
   });
 }
 
 /** Counts the events in a room's calendar that have not ended. A series counts once. */
 export async function countBookings(context: PeopleContext, mailboxId: string): Promise<number> {
-  const range = { startMs: context.clock.nowMs(), endMs: Infinity };
-  const isComing = ({ parts, series }: Meeting): boolean =>
-    ![...parts.values()].every(isCancelled) && eachOccurrence(series, range, null).next().done !== true;
-
   let count = 0;
-  for await (const items of itemPages(context, mailboxId, { type: 'calendar', name: 'default' }, range.startMs))
-    count += items.filter(({ text }) => isComing(Meeting.of(text))).length;
+  for await (const items of itemPages(context, mailboxId, { type: 'calendar', name: 'default' }, context.clock.nowMs()))
+    count += items.filter(({ text }) => isComing(context, Meeting.of(text))).length;
   return count;
+}
+
+/** Null for a room, whose bookings are only checked. */
+export async function recovererOf(context: RecoveryContext, mailboxId: string, isDryRun: boolean) {
+  const scheduling = schedulingOf(context);
+  const account = await accountOfMailbox(scheduling, mailboxId);
+  return account === null || (await roomOf(scheduling, account))
+    ? null
+    : new MeetingRecoverer(scheduling, account, isDryRun);
 }
 
 /** For a room, returns a function that refuses an event whose time is taken, and gives the condition for its write. */

@@ -94,11 +94,20 @@ export function deliveredCopies(view: View, search: CopySearch): MailboxAnswers[
   const { copy, next } = nextCopy(view, search);
   if (copy === undefined) return { copies: [], next };
 
-  const { flags, header, reversePath } = copy.message;
+  const { flags, header, reversePath, address, emailId, body } = copy.message;
   const { folderName } = copy.kept === null ? folderFacts(view, copy.folderId) : copy.kept;
   const mark = copy.kept?.recall;
   const isDeleted = mark?.wasDeleted ?? copy.kept !== null;
-  const facts = { folderName, flags, subject: header.subject, reversePath, isDeleted };
+  const facts = {
+    folderName,
+    flags,
+    subject: header.subject,
+    reversePath,
+    isDeleted,
+    address,
+    emailId,
+    bodyHash: body.hash,
+  };
   return { copies: [{ ...facts, ...(mark && { recall: mark }) }], next };
 }
 

@@ -37,6 +37,10 @@ export interface DeliveredCopy extends Pick<KeptTerms, 'recall'> {
   readonly subject: string;
   readonly reversePath: string;
   readonly isDeleted: boolean;
+  /** An older node and held mail have none of these three. */
+  readonly address?: string;
+  readonly emailId?: string;
+  readonly bodyHash?: string;
 }
 
 /** What the sending node adds to a deletion (`retention-target.ts`). */

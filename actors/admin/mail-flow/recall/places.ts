@@ -46,6 +46,8 @@ export interface Place {
   readonly kind: 'mailbox' | 'removedMailbox' | 'quarantine' | 'moderation';
   /** The present address of the account, or the one for which the message is held. */
   readonly address: string;
+  /** Held mail has none. */
+  readonly mailboxId?: string;
   readonly copies: readonly DeliveredCopy[];
   recall(keepMs: number): Promise<unknown>;
   undo(): Promise<unknown>;
@@ -195,6 +197,7 @@ async function openMailbox(context: AdminContext, mail: TracedMail, mailboxId: s
   return {
     kind: owner === undefined ? 'removedMailbox' : 'mailbox',
     address,
+    mailboxId,
     copies,
     recall: (minimumMs) => ask(context, ref, { kind: 'recall', ...search, isOfServer, minimumMs }),
     undo: () => ask(context, ref, { kind: 'undoRecall', ...search, isOfServer }),

@@ -17,7 +17,8 @@ export const recallCli: readonly CliRow[] = [
     summary: mailboxRecall.summary,
     details:
       'It takes the copies in all folders, in deleted mail, in the quarantine and in moderation. The copy in Sent and archive reports\n' +
-      'stay. Users cannot get the message back. It is erased after heldMail.retention. The command is safe to repeat.',
+      'stay. Users cannot get the message back. It is erased after heldMail.retention. The command is safe to repeat.\n' +
+      'An invitation takes its event out of the calendars, and an update its text. No reply is sent.',
     args: [{ name: '<id>', summary: 'the id that "ringpost trace" shows, or a Message-ID that only one message has' }],
     options: [
       { flags: '--dry-run', summary: 'show who has it, who has read it and where else it went, and change nothing' },
@@ -97,12 +98,13 @@ async function runRecall(cli: Cli, input: Input): Promise<void> {
   });
 }
 
-function stateOf({ isRead, isAnswered, isForwarded, isDeleted, isRecalled }: CopyRow): string {
+function stateOf({ isRead, isAnswered, isForwarded, isDeleted, isRecalled, calendar }: CopyRow): string {
   const words = [
     isAnswered && 'answered',
     isForwarded && 'forwarded',
     isDeleted && 'deleted',
     isRecalled && 'recalled',
+    calendar && `with its ${calendar} in the calendar`,
   ];
   return [isRead ? 'read' : 'unread', ...words].filter(Boolean).join(', ');
 }
@@ -115,6 +117,17 @@ function summaryOf({ copies, isDryRun, isUndo, keepMs }: Report): string {
   const count = formatPlural(length, 'copy', 'copies');
   if (isUndo) return `${isDryRun ? 'Would put' : 'Put'} ${count} back.`;
   return `${isDryRun ? 'Would recall' : 'Recalled'} ${count}. Recalled mail is kept for ${durationInWords(keepMs)}, and then erased.`;
+}
+
+function calendarLines({ copies, isDryRun, isUndo }: Report): string[] {
+  const changed = isDryRun ? copies.filter(({ isRecalled }) => isRecalled === isUndo) : copies;
+  const verb = isUndo ? (isDryRun ? 'Would put' : 'Put') : isDryRun ? 'Would take' : 'Took';
+  return (['event', 'text'] as const).flatMap((effect) => {
+    const { length } = changed.filter(({ calendar }) => calendar === effect);
+    const what = effect === 'event' ? 'the event' : "the update's text";
+    const where = `${isUndo ? 'back into' : 'out of'} ${formatPlural(length, 'calendar')}`;
+    return length === 0 ? [] : [`${verb} ${what} ${where}. The organiser is not told.`];
+  });
 }
 
 function linesOf(report: Report): string[] {
@@ -133,6 +146,7 @@ function linesOf(report: Report): string[] {
     ...outside(true, `Unless you run "ringpost queue drop --id ${mailId}", the queue still sends it to:`),
     ...earlierIds.map((id) => `Some recipients got the same message earlier as ${id}, which needs its own recall.`),
     ...problems.map((problem) => `Not complete: ${problem}`),
+    ...calendarLines(report),
     summaryOf(report),
   ];
 }

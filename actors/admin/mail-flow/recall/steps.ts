@@ -10,12 +10,14 @@ import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
 import { fanOutOf } from '../../../delivery/fan-out/protocol.ts';
 import { heldMailOf } from '../../../delivery/held-mail/protocol.ts';
 import { awaitNotices } from '../../../delivery/preserve-waiting.ts';
+import type { CalendarEffect } from '../../../delivery/scheduling/recall.ts';
 import { domainOfAddress } from '../../../mail/address.ts';
 import { type Impact, undoMs } from '../../../operations/impacts/protocol.ts';
 import { defaultFolders, type DeliveredCopy } from '../../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../../endpoints/admin-context.ts';
 import { ask, query, settingOf } from '../../../operations/calls/directory.ts';
 import { addressesIn } from '../trace/trace-members.ts';
+import { calendarSteps } from './calendars.ts';
 import {
   nothingToRecall,
   openPlace,
@@ -46,6 +48,8 @@ export interface CopyRow {
   readonly isForwarded: boolean;
   readonly isDeleted: boolean;
   readonly isRecalled: boolean;
+  /** What goes from the recipient's calendar with the message, or returns with it. One row of a mailbox has it. */
+  readonly calendar?: CalendarEffect;
 }
 
 export interface RecallPage {
@@ -99,6 +103,9 @@ function rowOf({ kind, address }: Place, copy: DeliveredCopy, withContent = fals
     isRecalled: recall !== undefined,
   };
 }
+
+const withCalendar = (rows: CopyRow[], calendar: CalendarEffect | null): CopyRow[] =>
+  rows.map((row, at) => (at === 0 && calendar !== null ? { ...row, calendar } : row));
 
 /** Visits the caller's places of one page. A place that fails does not stop the others. */
 async function walk(
@@ -168,9 +175,11 @@ export async function previewPage(
   const { mailId, visible, domains } = mail;
 
   let sample: DeliveredCopy | undefined;
-  const page = await walk(context, mail, cursor ?? start, (place) => {
+  const inCalendar = calendarSteps(context, mail);
+  const page = await walk(context, mail, cursor ?? start, async (place) => {
     sample ??= place.copies[0];
-    return place.copies.map((copy) => rowOf(place, copy, withContent));
+    const rows = place.copies.map((copy) => rowOf(place, copy, withContent));
+    return withCalendar(rows, await inCalendar('previewRecall', place));
   });
 
   const sender = visible.find(({ kind }) => kind === 'accepted')?.detail['from'] ?? sample?.reversePath;
@@ -203,17 +212,25 @@ export async function recallPage(context: AdminContext, mailId: string, given: C
   const isSettled = cursor.pass === 1 || cursor.after !== '' || (await hasArrived(context, mailId));
   const mail = await traceMail(context, mailId);
   const keepMs = await keepMsOf(context);
+  const inCalendar = calendarSteps(context, mail);
 
   const walked = await walk(context, mail, cursor, async (place, key) => {
     const open = place.copies.filter(
       ({ recall }) => recall === undefined || !(recall.isOfServer || mail.domains.isLimited),
     );
-    if (open.length === 0) return [];
+    if (open.length > 0) {
+      const entry = { mailId, domain: domainOfAddress(place.address), sender: open[0]!.reversePath, place: key };
+      await ask(context, heldMailOf(mailId), { kind: 'listRecall', ...entry, by: context.caller.name, keepMs });
+      await place.recall(keepMs);
+    }
 
-    const entry = { mailId, domain: domainOfAddress(place.address), sender: open[0]!.reversePath, place: key };
-    await ask(context, heldMailOf(mailId), { kind: 'listRecall', ...entry, by: context.caller.name, keepMs });
-    await place.recall(keepMs);
-    return open.map((copy) => ({ ...rowOf(place, copy), isRecalled: true }));
+    // An interrupted recall can have taken only the message.
+    const effect = await inCalendar('recallFromCalendar', place);
+    const changed = open.length === 0 && effect !== null ? place.copies : open;
+    return withCalendar(
+      changed.map((copy) => ({ ...rowOf(place, copy), isRecalled: true })),
+      effect,
+    );
   });
 
   // After the walk, which refuses a message that the caller may not know.
@@ -232,15 +249,23 @@ export async function undoPage(context: AdminContext, mailId: string, cursor: Cu
   const unlist = (place: string) => ask(context, heldMailOf(mailId), { kind: 'unlistRecall', mailId, place });
   // Before the walk, which refuses a message whose trace and copies have expired.
   const refusals = cursor === null ? await rememberRecall(context, mailId, false) : [];
+  const inCalendar = calendarSteps(context, mail);
 
   const giveBack = async (place: Place, key: string): Promise<CopyRow[]> => {
     const recalled = place.copies.filter(({ recall }) => recall !== undefined);
     const own = recalled.filter(({ recall }) => !(recall!.isOfServer && mail.domains.isLimited));
     if (own.length > 0) await place.undo();
 
-    if (own.length === recalled.length) await unlist(key);
+    const isComplete = own.length === recalled.length;
+    const effect = isComplete ? await inCalendar('undoCalendarRecall', place) : null;
+    if (isComplete) await unlist(key);
     else refusals.push(`${place.address}: Only an operator who is not limited to domains can undo this recall.`);
-    return own.map((copy) => ({ ...rowOf(place, copy), isRecalled: false }));
+
+    const changed = own.length === 0 && effect !== null ? place.copies : own;
+    return withCalendar(
+      changed.map((copy) => ({ ...rowOf(place, copy), isRecalled: false })),
+      effect,
+    );
   };
 
   const page = await walk(context, mail, cursor ?? start, giveBack, unlist);

@@ -60,7 +60,7 @@ const undeleteCommand = (word: string, type: CollectionType, what: string): CliR
   summary: `Bring back deleted ${what}`,
   details:
     'They are kept as long as deleted mail (mailbox.keepDeleted). An item that the account still has is skipped, so the command is\n' +
-    'safe to repeat. It sends no invitation, and shares do not return.',
+    'safe to repeat. The guests of a meeting that its deletion cancelled are invited again. Shares do not return.',
   args: [{ name: '<address>', summary: 'an address of the account' }],
   options: [
     {

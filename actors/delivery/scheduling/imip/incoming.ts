@@ -53,7 +53,7 @@ async function speaksForOrganiser(
 }
 
 /** Null for other methods, such as a proposal of a new time, which only a person can decide. */
-function readScheduling(bytes: Uint8Array): { readonly method: Method; readonly sent: Meeting } | null {
+export function readScheduling(bytes: Uint8Array): { readonly method: Method; readonly sent: Meeting } | null {
   const part = schedulingPartOf(structureOf(bytes).root);
   if (part === undefined || part.contentTo - part.contentFrom > encodedBytesMax) return null;
 

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
 import { bringBack, itemsAmong } from '../../../people/calendars/bring-back.ts';
 import { parseComponents, textOf } from '../../../mail/calendar/content-lines.ts';
+import { isRecalled } from '../../../mail/calendar/item-facts.ts';
 import { membersOf } from '../../../mail/calendar/series.ts';
 import { isInbox, storedHomeOf } from '../../../user-data/collection-access/home.ts';
 import { queriesAtOnceMax } from '../../../user-data/collection-access/people.ts';
@@ -72,7 +73,7 @@ export async function queryDeletedItems(context: CollectionContext, args: Argume
     await call.pause();
     const page = await keptBefore(context, next);
     const candidates = page
-      .filter(({ collection }) => collection.type === type && !isInbox(collection))
+      .filter(({ collection, item }) => collection.type === type && !isInbox(collection) && !(item && isRecalled(item)))
       .filter(isLatest);
     const entries = await mapBounded(candidates, queriesAtOnceMax, async (kept) => {
       const entry = entryOf(kept);
@@ -106,8 +107,12 @@ export async function recoverDeletedItem(context: CollectionContext, args: Argum
   await context.call.recheck();
   const { principal } = context.options;
   const target = { context: { ...context, principal }, mailboxId: context.user.mailboxId, isDryRun: false };
-  const { restored, meetings, failures } = await bringBack(target, chosen.collection, itemsAmong(rows));
+  const { restored, meetings, reinvited, withoutRoom, failures } = await bringBack(
+    target,
+    chosen.collection,
+    itemsAmong(rows),
+  );
 
   const next = isEntire ? (page.at(-1)?.id ?? null) : null;
-  return { restored, meetings, problems: failures.map(({ problem }) => problem), next };
+  return { restored, meetings, reinvited, withoutRoom, problems: failures.map(({ problem }) => problem), next };
 }

@@ -131,6 +131,9 @@ export interface CollectionMethods {
     result: {
       readonly restored: number;
       readonly meetings: number;
+      /** The meetings whose guests are invited again, and those that a room declines. */
+      readonly reinvited: number;
+      readonly withoutRoom: number;
       readonly problems: readonly string[];
       readonly next: string | null;
     };

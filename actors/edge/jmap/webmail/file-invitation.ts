@@ -56,6 +56,7 @@ export async function fileInvitation(call: Call, given: Arguments): Promise<File
     address: reply.email,
     answer: reply.answer,
     takesOver,
+    emailId: /^(?:P[\d-]+_)*G(.+)/.exec(blobId)?.[1],
   };
   let problem: string | null = null;
   const settled = new Set<string>();

@@ -14,6 +14,7 @@ import type { InspectedMail, Verdict } from '../../../../actors/inbound/inspect/
 import { unfold } from '../../../../actors/mail/calendar/content-lines.ts';
 import { accountAt } from '../../../../actors/user-data/collection-access/people.ts';
 import { collectionsOf } from '../../../../actors/user-data/collections/protocol.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
@@ -103,6 +104,20 @@ async function eventsOf(address: string): Promise<string> {
   const list = { kind: 'list', viewer: 'owner', collection, after: null, withText: true } as const;
   return (await core.query(collectionsOf(id), list, options)).items.map(({ text }) => unfold(text!)).join('');
 }
+
+async function inboxCount(address: string): Promise<number> {
+  const list = {
+    kind: 'list',
+    viewer: 'owner',
+    collection: { type: 'calendar', name: 'inbox' },
+    after: null,
+    withText: false,
+  } as const;
+  return (await core.query(collectionsOf(await world.mailboxId(address)), list, options)).items.length;
+}
+
+const recall = async (line: string): Promise<string> =>
+  (await world.admin.cli(`mailbox recall ${line}`.split(' '))).text;
 
 async function save(address: string, text: string): Promise<void> {
   await saveItem(context, { owner: await world.mailboxId(address), viewer: 'owner', collection, name: 'a.ics', text });
@@ -371,4 +386,64 @@ void test("a message whose task keeps failing does not delay another author's in
   await runTasks(context, id);
   assert.equal(await taskCount(ann), 1);
   assert.deepEqual(stuck?.body, (await world.messages(ann))[0]!.body);
+});
+
+const invitation = (guest: string, description: string, sequence = 0): string =>
+  calendar('REQUEST', ...people(eve, guest), `DESCRIPTION:${description}`, `SEQUENCE:${sequence}`);
+
+void test('a recalled invitation leaves the calendar, also if it is still on its way there, and an undo brings it back', async () => {
+  const ann = await acquaintance();
+  const id = await receive(ann, invitation(ann, 'phish'));
+  await settle();
+  assert.match(await recall(id), /Took the event out of 1 calendar/);
+  assert.equal(await eventsOf(ann), '');
+  assert.equal(await inboxCount(ann), 0);
+
+  assert.match(await recall(`${id} --undo --dry-run`), /Would put the event back into 1 calendar/);
+  assert.match(await recall(`${id} --undo`), /Put the event back into 1 calendar/);
+  assert.match(await eventsOf(ann), /DESCRIPTION:phish/);
+  assert.equal(await inboxCount(ann), 1);
+
+  assert.match(await recall(`${id} --dry-run`), /with its event in the calendar\nWould take the event out of 1/);
+  assert.match(await eventsOf(ann), /DESCRIPTION:phish/);
+});
+
+void test('a recalled update loses its text, and no other recall touches the meeting', async () => {
+  const ann = await acquaintance();
+  const text = invitation(ann, 'agenda');
+  const first = await receive(ann, text);
+  await eventsOf(ann);
+
+  const forged = await receive(ann, text, { from: 'mallory@far.example' });
+  await eventsOf(ann);
+  assert.doesNotMatch(await recall(forged), /calendar/);
+  assert.equal(await inboxCount(ann), 1);
+
+  const update = await receive(ann, invitation(ann, 'phish', 1));
+  await eventsOf(ann);
+  assert.doesNotMatch(await recall(`${first} --dry-run`), /calendar/);
+  assert.match(await recall(update), /Took the update's text out of 1 calendar/);
+  assert.deepEqual((await eventsOf(ann)).match(/agenda|phish|Büdget/g), ['Büdget', 'agenda']);
+  await recall(`${update} --undo`);
+  assert.deepEqual((await eventsOf(ann)).match(/agenda|phish/g), ['phish']);
+
+  const cancel = await receive(ann, calendar('CANCEL', ...people(eve, ann), 'SEQUENCE:2'));
+  const cancelled = await eventsOf(ann);
+  await recall(cancel);
+  assert.equal(await eventsOf(ann), cancelled);
+  assert.equal(await inboxCount(ann), 2);
+});
+
+void test('a recall reaches the event of an unknown sender that the user has accepted', async () => {
+  const ann = await world.account(null);
+  const text = invitation(ann, 'phish');
+  const mailId = await receive(ann, text);
+  assert.equal(await eventsOf(ann), '');
+
+  const account = (await accountAt(context, ann))!;
+  const search = { kind: 'deliveredCopies', mailId, sinceMs: 0, from: null } as const;
+  const { emailId } = (await core.query(mailboxes.ref(account.mailboxId), search, options)).copies[0];
+  await answerInvitation(context, { account, text, address: ann, answer: 'ACCEPTED', emailId });
+  assert.match(await recall(mailId), /Took the event/);
+  assert.equal(await eventsOf(ann), '');
 });

@@ -418,7 +418,7 @@ void test("a leaver's meeting passes on with its answers and room, even if the h
       [['04T10 ACCEPTED'], ['04T10 ACCEPTED'], 3],
     );
     assert.equal(await textOf(cat, 'private'), '');
-    assert.equal(await handOverMeetings(context, { from: cat, to: null }), 1);
+    assert.equal((await handOverMeetings(context, { from: cat, to: null })).count, 1);
     assert.deepEqual([await agenda(bob), await agenda(room)], [['04T10 CANCELLED'], []]);
   }
 });

@@ -18,7 +18,8 @@ const types = [
 
 interface Total {
   restored: number;
-  meetings: number;
+  reinvited: number;
+  withoutRoom: number;
   readonly created: Set<string>;
   readonly problems: string[];
 }
@@ -38,13 +39,14 @@ export function UndeleteItems({ address, onClose }: Props): VNode<any> {
 
   async function undelete(dryRun: boolean): Promise<Total> {
     const args = { address, type, sinceMs: sinceMsOf(hours), dryRun };
-    const total: Total = { restored: 0, meetings: 0, created: new Set(), problems: [] };
+    const total: Total = { restored: 0, reinvited: 0, withoutRoom: 0, created: new Set(), problems: [] };
     let after: string | null = null;
     do {
       if (!dryRun) setDone(total.restored);
       const page: Answer<'collections-undelete'> = await call('collections-undelete', { ...args, after });
       total.restored += page.restored;
-      total.meetings += page.meetings;
+      total.reinvited += page.reinvited;
+      total.withoutRoom += page.withoutRoom;
       total.problems.push(...page.failures.map(({ problem }) => problem));
       for (const name of page.created) total.created.add(name);
       after = page.next;
@@ -65,7 +67,7 @@ export function UndeleteItems({ address, onClose }: Props): VNode<any> {
   }
 
   function content(total: Total): ComponentChildren {
-    const { restored, created, meetings, problems } = total;
+    const { restored, created, reinvited, withoutRoom, problems } = total;
     if (load.error !== null) return null;
     if (restored + created.size === 0)
       return h(
@@ -77,8 +79,9 @@ export function UndeleteItems({ address, onClose }: Props): VNode<any> {
     return h(
       Form,
       { onSubmit, submitLabel: `Undelete ${amount(total)}`, actions: h(Button, { onClick: onClose }, 'Cancel') },
-      meetings > 0 &&
-        h('p', null, `For ${formatCount(meetings, 'meeting')}, no guest is invited and no room is booked again.`),
+      reinvited > 0 && h('p', null, `The guests of ${formatCount(reinvited, 'cancelled meeting')} are invited again.`),
+      withoutRoom > 0 &&
+        h('p', null, `A room declines ${formatCount(withoutRoom, 'meeting')}, so the organiser must choose another.`),
       created.size > 0 && h('p', null, 'Shares and links do not return.'),
       done !== null && h('progress', { 'aria-label': 'Items brought back', value: done, max: restored }),
     );

@@ -38,7 +38,7 @@ const copyColumns: readonly Column<Copy>[] = [
   },
   {
     title: 'State',
-    cell: ({ isRead, isAnswered, isForwarded, isDeleted }) =>
+    cell: ({ isRead, isAnswered, isForwarded, isDeleted, calendar }) =>
       h(
         'div',
         { class: 'row' },
@@ -46,9 +46,19 @@ const copyColumns: readonly Column<Copy>[] = [
         isAnswered && h(Badge, { tone: 'bad' }, 'Answered'),
         isForwarded && h(Badge, { tone: 'bad' }, 'Forwarded'),
         isDeleted && h(Badge, null, 'Deleted'),
+        calendar && h(Badge, { tone: 'warning' }, calendar === 'event' ? 'Event in calendar' : 'Text in calendar'),
       ),
   },
 ];
+
+function calendarNotes(copies: readonly Copy[], isUndo: boolean): string[] {
+  return (['event', 'text'] as const).flatMap((effect) => {
+    const { length } = copies.filter(({ calendar }) => calendar === effect);
+    const what = effect === 'event' ? 'The event' : 'The text of the update';
+    const where = `${isUndo ? 'returns to' : 'leaves'} ${formatCount(length, 'calendar')}`;
+    return length === 0 ? [] : [`${what} ${where}. The organiser is not told.`];
+  });
+}
 
 function warningsOf({ outside, earlierIds }: Preview): string[] {
   const about = (isQueued: boolean, text: string): string[] => {
@@ -85,7 +95,10 @@ function previewView(preview: Preview, copies: readonly Copy[], warnings: readon
 async function askChange(id: string, withContent: boolean, isUndo: boolean): Promise<void> {
   const preview = await allPages((cursor) => call('mailbox-recall-preview', { id, withContent, cursor }));
   const copies = preview.copies.filter(({ isRecalled }) => isRecalled === isUndo);
-  const details = previewView(preview, copies, isUndo ? [] : warningsOf(preview));
+  const details = previewView(preview, copies, [
+    ...calendarNotes(copies, isUndo),
+    ...(isUndo ? [] : warningsOf(preview)),
+  ]);
   if (copies.length === 0) {
     const title = `There is no copy to ${isUndo ? 'put back' : 'recall'}`;
     return await showDialog((close) => {
@@ -114,7 +127,7 @@ async function askChange(id: string, withContent: boolean, isUndo: boolean): Pro
       const result = isUndo ? `Put ${copyCount(done.copies)} back.` : `Recalled ${copyCount(done.copies)}.`;
       if (done.problems.length > 0)
         throw new Error(`${result} Not complete: ${done.problems.slice(0, addressesShownMax).join(' ')}`);
-      toast(result);
+      toast([result, ...calendarNotes(done.copies, isUndo)].join(' '));
     },
   });
 }
