@@ -2,11 +2,14 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import fc from 'fast-check';
+import { Meeting } from '../../../../actors/delivery/scheduling/meeting.ts';
 import { saveItem } from '../../../../actors/delivery/scheduling/save.ts';
 import { copyOf } from '../../../../actors/delivery/scheduling/stored.ts';
 import type { AccountFacts as Account } from '../../../../actors/directory/account/protocol.ts';
 import { collectionDirectory, type RoomPolicy } from '../../../../actors/directory/collection-directory/protocol.ts';
 import { unfold } from '../../../../actors/mail/calendar/content-lines.ts';
+import { allTime, occurrencesOf } from '../../../../actors/mail/calendar/occurrences.ts';
 import { freeBusyOf } from '../../../../actors/user-data/collection-access/free-busy.ts';
 import { accountAt } from '../../../../actors/user-data/collection-access/people.ts';
 import { collectionsOf } from '../../../../actors/user-data/collections/protocol.ts';
@@ -89,6 +92,11 @@ void test('an extended series keeps its dates, whether a clash, many clashes or 
   await book(ann, 'a', hour('04T10'), days(5));
   assert.equal(await answers(ann, 'a'), 'AAADA');
 
+  await book(ann, 'grown', hour('04T09'), days(2));
+  await book(bob, 'early', hour('07T09'));
+  await book(ann, 'grown', hour('04T09'), days(50));
+  assert.equal(await answers(ann, 'grown'), 'AAAD'.padEnd(50, 'A'));
+
   await book(bob, 'long', hour('06T12'), days(150));
   await book(ann, 'many', hour('04T12'), days(2));
   await book(ann, 'many', hour('04T12'), days(140));
@@ -157,4 +165,35 @@ void test("an all-day booking blocks the organiser's day, in bookings and in bus
   assert.equal(await answers(bob, 'within'), 'D');
   assert.equal(await answers(bob, 'after'), 'A');
   assert.equal(await answers(bob, 'dayBefore'), 'A');
+});
+
+void test('after any changes, the room holds what is shown as booked, no time twice, and each time that stayed', async () => {
+  const change = fc.record({
+    uid: fc.constantFrom('a', 'b', 'c'),
+    first: fc.constantFrom('04T10', '04T10', '06T10', '04T11'),
+    count: fc.constantFrom(1, 2, 4, 40),
+    hasAgreed: fc.boolean(),
+    title: fc.constantFrom('A', 'B'),
+  });
+  const property = fc.asyncProperty(fc.array(change, { minLength: 8, maxLength: 8 }), async (changes) => {
+    const { ann, bob, room, answers } = await office();
+    const owners = { a: ann, b: ann, c: bob };
+    const heldBy = async (uid: string): Promise<number[]> =>
+      occurrencesOf(Meeting.of(await textOf(room, uid)).calendar, allTime).occurrences.map(({ startMs }) => startMs);
+
+    for (const { uid, first, count, hasAgreed, title } of changes) {
+      const before = await heldBy(uid);
+      const line = `ATTENDEE${hasAgreed ? ';X-RINGPOST-FREE-DATES=TRUE' : ''}:mailto:${room.address}`;
+      const lines = [hour(first), count > 1 ? days(count) : [], `SUMMARY:${title}`, people(owners[uid].address), line];
+      await save(owners[uid], uid, lines);
+
+      const held = await heldBy(uid);
+      const wanted = occurrencesOf(Meeting.of(calendar(uid, lines)).calendar, allTime).occurrences;
+      for (const { startMs } of wanted) assert.ok(held.includes(startMs) || !before.includes(startMs), 'lost a date');
+      for (const [each, owner] of Object.entries(owners)) await answers(owner, each);
+      const all = (await Promise.all(Object.keys(owners).map(heldBy))).flat();
+      assert.equal(new Set(all).size, all.length, 'booked twice');
+    }
+  });
+  await fc.assert(property, { seed: 107, numRuns: 8, endOnFailure: true });
 });
