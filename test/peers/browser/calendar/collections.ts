@@ -42,6 +42,7 @@ async function createAndShare({ page, tab, address }: User, world: World): Promi
   const texts = [
     event('training', 'Training').replace(/DTSTART:\d+/, `DTSTART:${day.replaceAll('-', '')}`),
     meeting('Assembly', address, colleague.address),
+    meeting('Board', 'chair@old.example', 'pat@example.net'),
     event('bad', markup).replace(/DTSTART.*\r\n/, ''),
   ];
   await choose(page, 'Manage calendars', 'Import events');
@@ -51,6 +52,9 @@ async function createAndShare({ page, tab, address }: User, world: World): Promi
   await submit(page, 'Import');
   await shows(page.getByRole('list', { name: 'Details' }), markup);
   await checkView(tab, 'collections-report');
+  await button(page, 'Take over the meetings of chair@old.example').click();
+  await shows(page.getByRole('dialog'), 'Meetings you now organise');
+  await counts(page.getByText('chair@old.example'), 0);
   await submit(page, 'Done');
   await shows(page.getByRole('main'), 'Training');
   await box(page, 'Club').uncheck();
