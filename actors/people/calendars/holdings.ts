@@ -3,7 +3,7 @@ import { fallback } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { type MeetingChange, withoutMail } from '../../delivery/scheduling/message.ts';
-import { collectionsOf, feedLimits, type Task } from '../../user-data/collections/protocol.ts';
+import { birthdayCalendar, collectionsOf, feedLimits, type Task } from '../../user-data/collections/protocol.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { ask, query } from '../../operations/calls/directory.ts';
 import { type AddressMove, type Holding, keptById, runIfOn } from '../life-cycle/holding.ts';
@@ -126,9 +126,11 @@ const feedsHolding: Holding = {
 
     const { collections } = await query(context, collectionsOf(mailboxId), { kind: 'home', viewer: 'owner' });
     const ending = { effect: 'Remove it.', undo: 'The user subscribes again.' };
-    // The rest of the URL is a secret.
+    // The rest of the URL is a secret. The calendar of birthdays fetches nothing.
     return collections.flatMap(({ name, feed }) =>
-      feed ? { id: name, label: `from ${URL.parse(feed.url)?.host ?? 'an unknown host'}`, ending } : [],
+      feed && name !== birthdayCalendar.name
+        ? { id: name, label: `from ${URL.parse(feed.url)?.host ?? 'an unknown host'}`, ending }
+        : [],
     );
   },
   async end(context, { mailboxId }, name) {

@@ -12,7 +12,7 @@ import { occurrencesOf } from '../../../../actors/mail/calendar/occurrences.ts';
 import { birthdayCalendar, type CollectionName } from '../../../../actors/user-data/collections/protocol.ts';
 import { collectionsRestore } from '../../../../actors/user-data/collections/restore.ts';
 import { minuteMs } from '../../../../runtime/base/durations.ts';
-import { timedUser } from './timed-world.ts';
+import { run, timedUser, world } from './timed-world.ts';
 
 const book: CollectionName = { type: 'addressBook', name: 'default' };
 const family: CollectionName = { type: 'addressBook', name: 'family' };
@@ -145,4 +145,11 @@ void test('many contacts are read in pages', async () => {
   for (let at = 0; at < 520; at++) add(`Person ${at}`, 'BDAY:--0101');
   await turnOn();
   assert.equal((await birthdays()).length, 520);
+});
+
+void test('securing the account, which ends its subscriptions, leaves the calendar on', async () => {
+  const { ann } = world;
+  const { id } = await ann.call('Collection/addBirthdays', { title: 'Birthdays' });
+  await run('account secure ann@example.org');
+  assert.ok((await run('calendar list ann@example.org')).some((each: any) => each.id === id));
 });
