@@ -33,7 +33,7 @@ import { newProperty, serialise, withParameter, withValue } from '../../mail/cal
 import { isGoogleCalendar } from '../../mail/calendar/import/ics-file.ts';
 import {
   accountOfMailbox,
-  isSameDomain,
+  areColleagues,
   partyAt,
   queriesAtOnceMax,
   roomOf,
@@ -99,8 +99,9 @@ function adopted(meeting: Meeting, { address, displayName }: User, isGuest: bool
 
 /** A shared calendar is in the export of each of its owners. Returns the colleague who has taken the meeting first, as far as its guests know. */
 async function otherOrganiserOf({ context, account, booker }: Import, meeting: Meeting): Promise<string | undefined> {
-  const colleagues = (await booker.attendantsOf(meeting)).filter((each) => isSameDomain(account, each.account));
-  const named = await mapBounded(colleagues, queriesAtOnceMax, async (each) => {
+  const named = await mapBounded(await booker.attendantsOf(meeting), queriesAtOnceMax, async (each) => {
+    if (!(await areColleagues(context, account, each.account))) return undefined;
+
     const organiser = (await copyOf(context, each.account.mailboxId, meeting.uid))?.meeting.organiser;
     const party = organiser ? await partyAt(context, organiser) : null;
     return party !== null && party.id !== account.accountId ? organiser : undefined;
