@@ -5,6 +5,8 @@ import { Series } from '../../mail/calendar/series.ts';
 import type { Viewer } from '../collections/protocol.ts';
 import type { Asker } from './people.ts';
 
+const quotingRecord = /^X-RINGPOST-(?:SENT-|UNINVITED|UNLISTED)/m;
+
 const hasAlarms = (text: string): boolean => /^BEGIN:VALARM/im.test(text);
 
 const replacingAlarms = (member: Component, source: Component | undefined): Component => ({
@@ -18,9 +20,14 @@ const replacingAlarms = (member: Component, source: Component | undefined): Comp
 export const hidesAlarms = ({ isForPage }: Asker, viewer: Viewer, mayWrite: boolean): boolean =>
   viewer !== 'owner' && !(isForPage && mayWrite);
 
+/** Also leaves out the records of scheduling, which quote the texts that the owner has replaced and the guests that they have removed. */
 export function withoutAlarms(text: string): string {
-  const calendar = hasAlarms(text) ? parseCalendar(text) : null;
-  return calendar === null ? text : serialise(mapMembers(calendar, (member) => replacingAlarms(member, undefined)));
+  const calendar = hasAlarms(text) || quotingRecord.test(text) ? parseCalendar(text) : null;
+  const shown = (member: Component): Component => ({
+    ...replacingAlarms(member, undefined),
+    properties: member.properties.filter(({ name }) => !quotingRecord.test(name)),
+  });
+  return calendar === null ? text : serialise(mapMembers(calendar, shown));
 }
 
 /** Gives a writer's version the alarms of the stored one. An occurrence that is changed for the first time gets those of its series. */

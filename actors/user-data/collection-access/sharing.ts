@@ -112,7 +112,14 @@ export async function setShare(
   if (needsEntry({ grantee, right })) await core.ask(collectionDirectory, { kind: 'addShare', entry }, options);
   await core.ask(
     collectionsOf(owner.mailboxId),
-    { kind: 'grant', viewer: 'owner', collection: { type, name }, grantee, right, ...(right === 'write' && assistanceOf(further)) },
+    {
+      kind: 'grant',
+      viewer: 'owner',
+      collection: { type, name },
+      grantee,
+      right,
+      ...(right === 'write' && assistanceOf(further)),
+    },
     options,
   );
 
@@ -172,6 +179,7 @@ export async function share(
   await checkAssistant(context, collection, wanted);
 
   const isRaised =
-    ascending.indexOf(right) > ascending.indexOf(before) || assistantRights.some((name) => further[name] && !grant?.[name]);
+    ascending.indexOf(right) > ascending.indexOf(before) ||
+    assistantRights.some((name) => further[name] && !grant?.[name]);
   await record({ share: wanted, isRaised, run: () => setShare(context, owner, collection, wanted) });
 }

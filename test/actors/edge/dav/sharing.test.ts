@@ -7,7 +7,7 @@ import { storedHomeOf } from '../../../../actors/user-data/collection-access/hom
 import { createLink } from '../../../../actors/user-data/collection-access/links.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { davClient, type DavUser, type DavWorld, davWorld, prop, sampleCard, sampleEvent } from './support.ts';
-import { alarm, calendar, daily, hour, time } from '../../delivery/scheduling/meetings.ts';
+import { alarm, calendar, daily, hour, people, time } from '../../delivery/scheduling/meetings.ts';
 import { assertAtRest } from '../../admin/admin-world.ts';
 
 let world: DavWorld;
@@ -75,6 +75,22 @@ void test("a sharee's client neither gets nor changes the owner's alarms, and on
   const moved = [time('RECURRENCE-ID', '05T10'), hour('05T12'), alarm(5)];
   assert.equal(await bob.put(`${url}a.ics`, calendar('a', [hour('04T10'), daily], moved)), '');
   assert.deepEqual(await triggersAt(ann, ann.calendar), ['TRIGGER:-PT720M', 'TRIGGER:-PT720M']);
+});
+
+void test('a sharee gets neither the title that the owner has replaced nor a guest that they have removed', async () => {
+  const ann = await world.addDavUser();
+  const bob = await world.addDavUser();
+  const invited = people('pat@far.example', ann.facts.address);
+  for (const title of ['Interview', 'Dentist'])
+    await ann.put(`${ann.calendar}a.ics`, sampleEvent('a', `SUMMARY:${title}`, ...invited));
+  for (const guests of [['rival@far.example'], []])
+    await ann.put(`${ann.calendar}b.ics`, sampleEvent('b', ...people(ann.facts.address, ...guests)));
+  await post(ann, ann.calendar, grant(bob.principal));
+
+  const wordsAt = async (user: DavUser, url: string) =>
+    (await user.sync(url, '', prop('cal:calendar-data'))).text.match(/Interview|Dentist|rival/g)?.sort();
+  assert.deepEqual(await wordsAt(ann, ann.calendar), ['Dentist', 'Interview', 'rival']);
+  assert.deepEqual(await wordsAt(bob, (await sharedIn(bob, bob.calendars))[0]!.url), ['Dentist']);
 });
 
 void test('no filter, copy or move reveals a private event to a sharee', async () => {
