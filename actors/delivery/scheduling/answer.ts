@@ -7,7 +7,7 @@ import type { Answer } from '../../mail/calendar/invitation.ts';
 import { withDefaultReminders } from '../../user-data/collection-access/default-reminders.ts';
 import { partyAt } from '../../user-data/collection-access/people.ts';
 import { applyMessage, lastStampOf, stampOf, type Version } from './apply.ts';
-import { confirmedSequenceOf, organisedOf, withNotesOf } from './guest-copy.ts';
+import { confirmedSequenceOf, deletedDatesOf, organisedOf, withDeletedDates, withNotesOf } from './guest-copy.ts';
 import {
   answerIn,
   attendeeOf,
@@ -76,7 +76,15 @@ function latestOf(
   formerOrganiser?: string,
 ): Meeting | null {
   const sender = message.organiser;
-  const applied = applyMessage(copy, versions, {
+  // An answer brings back what the user has deleted, also if it came straight from a colleague's calendar with this message.
+  const named = copy.align(message);
+  const deleted = new Map([...deletedDatesOf(copy)].filter(([key]) => !named.has(key)));
+  const stamps = new Set([...named.values()].map(stampOf));
+  const seen = versions.map(({ isDirect, ...each }) => ({
+    ...each,
+    ...(isDirect && !stamps.has(each.stampMs) && { isDirect }),
+  }));
+  const applied = applyMessage(withDeletedDates(copy, deleted), seen, {
     method: 'REQUEST',
     message,
     sender,

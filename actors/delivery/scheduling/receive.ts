@@ -113,11 +113,16 @@ function forPerson(
   return { changes, tasks: tasksFor(context, { ...change, role: 'attendee' }) };
 }
 
-/** The organiser's version can be older than the guest's removal of the copy. It stays declined until SEQUENCE rises. */
-function afterRemoval(meeting: Meeting, own: string, removedSequence: number): Meeting {
-  const stands = meeting.sequence <= removedSequence;
-  return meeting.map((part) =>
-    withAnswer(part, own, stands || answerIn(part, own) === 'DECLINED' ? 'DECLINED' : unanswered),
+/**
+ * The organiser's version can be older than the guest's removal of the copy. It stays declined until SEQUENCE rises. A guest of single
+ * dates has declined only those.
+ */
+function afterRemoval(meeting: Meeting, own: string, { removedSequence, versions }: History): Meeting {
+  const known = new Set(versions.map(({ key }) => key));
+  const stands = (key: Key): boolean =>
+    meeting.sequence <= removedSequence! && (known.size === 0 || known.has(null) || known.has(key));
+  return meeting.map((part, key) =>
+    withAnswer(part, own, stands(key) || answerIn(part, own) === 'DECLINED' ? 'DECLINED' : unanswered),
   );
 }
 
@@ -230,7 +235,7 @@ export async function receive(
 
     const removedSequence = copy === undefined ? memo.value.removedSequence : undefined;
     const wasRemoved = removedSequence !== undefined && isDirect && method === 'REQUEST' && room === null;
-    const current = wasRemoved ? afterRemoval(applied.meeting, own, removedSequence) : applied.meeting;
+    const current = wasRemoved ? afterRemoval(applied.meeting, own, memo.value) : applied.meeting;
     const isFirst = copy === undefined && room === null && method === 'REQUEST';
     const next = isFirst ? new Meeting(await withDefaultReminders(context, account, current.calendar)) : current;
     const step = { ...delivery, account, own, copy, sent, next, wasRemoved };

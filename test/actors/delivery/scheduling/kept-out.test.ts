@@ -2,6 +2,7 @@
 // Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { answerInvitation } from '../../../../actors/delivery/scheduling/answer.ts';
 import { Meeting } from '../../../../actors/delivery/scheduling/meeting.ts';
 import { runTasks } from '../../../../actors/delivery/scheduling/run-tasks.ts';
 import { removeItem } from '../../../../actors/delivery/scheduling/save.ts';
@@ -122,4 +123,37 @@ void test("beside a node of 0.3.0, no item names a removed guest, and a group's 
 
   assert.ok(!(await textOf(ann)).includes(cy.address));
   assert.deepEqual([await settled(bob), await settled(cy)], [['04T10 NEEDS-ACTION'], ['04T10 CANCELLED']]);
+});
+
+async function acceptLastMessage(who: Account): Promise<void> {
+  const source = (await world.sources(who.address)).at(-1)!;
+  const text = Buffer.from(/text\/calendar.*?\r\n\r\n([^-]*)/s.exec(source)![1]!, 'base64').toString();
+  await answerInvitation(context, { account: who, text, address: who.address, answer: 'ACCEPTED' });
+}
+
+void test('a guest gets a deleted meeting or date back by accepting its message', async () => {
+  const [ann, bob] = await trio();
+  const series = [hour('04T10'), daily, invite(ann, bob)];
+  await save(ann, [series]);
+  await removeItem(context, await placeOf(bob));
+  await acceptLastMessage(bob);
+
+  await save(ann, [series, [time('RECURRENCE-ID', '05T10'), hour('05T12'), invite(ann, bob)]]);
+  const copy = Meeting.of(await textOf(bob));
+  await save(bob, [], { text: copy.without([...copy.series.overrides.keys()]).text });
+  await acceptLastMessage(bob);
+
+  const all = ['04T10 ACCEPTED', '05T12 ACCEPTED', '06T10 ACCEPTED'];
+  assert.deepEqual([await agenda(bob), await agenda(ann, bob)], [all, all]);
+});
+
+void test('a guest who has deleted their only date has not declined the next one', async () => {
+  const [ann, bob] = await trio();
+  const series = [hour('04T10'), daily, invite(ann)];
+  const single = (when: string) => [time('RECURRENCE-ID', when), hour(when), invite(ann, bob)];
+  await save(ann, [series, single('05T10')]);
+  await removeItem(context, await placeOf(bob));
+  await save(ann, [series, single('05T10'), single('06T10')]);
+  assert.equal((await agenda(bob)).at(-1), '06T10 NEEDS-ACTION');
+  assert.deepEqual((await agenda(ann, bob)).slice(1), ['05T10 DECLINED', '06T10 NEEDS-ACTION']);
 });
