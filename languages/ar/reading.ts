@@ -104,6 +104,7 @@ export const reading: Pages = {
       removed: 'تمت الإزالة من تقويمك.',
       undo: 'تراجع',
       undone: 'تم التراجع.',
+      concerns: (title) => `يغيّر هذا «${title}» في تقويمك.`,
       otherTime: 'هذا الحدث موجود في تقويمك في وقت آخر. سيؤدي الرد إلى نقله.',
       otherOrganiser: (person) => `هذا الحدث موجود في تقويمك من منظّم آخر: ${person}.`,
       takeOver: {

@@ -100,6 +100,7 @@ export const reading: Pages = {
       removed: 'Aus Ihrem Kalender entfernt.',
       undo: 'Rückgängig',
       undone: 'Rückgängig gemacht.',
+      concerns: (title) => `Das ändert „${title}“ in Ihrem Kalender.`,
       otherTime: 'Ihr Kalender enthält diesen Termin zu einer anderen Zeit. Eine Antwort verschiebt ihn.',
       otherOrganiser: (person) => `Ihr Kalender enthält diesen Termin von einem anderen Organisator: ${person}.`,
       takeOver: {

@@ -91,6 +91,7 @@ export const reading: Pages = {
       removed: 'Se quitó de tu calendario.',
       undo: 'Deshacer',
       undone: 'Acción deshecha.',
+      concerns: (title) => `Esto cambia «${title}» en tu calendario.`,
       otherTime: 'Tu calendario tiene este evento a otra hora. Al responder, se cambiará.',
       otherOrganiser: (person) => `Tu calendario tiene este evento de otro organizador: ${person}.`,
       takeOver: {

@@ -95,6 +95,7 @@ export const reading: Pages = {
       removed: 'Retiré de votre agenda.',
       undo: 'Annuler',
       undone: 'Action annulée.',
+      concerns: (title) => `Cela modifie «\u00a0${title}\u00a0» dans votre agenda.`,
       otherTime: 'Votre agenda contient cet événement à un autre horaire. Une réponse le déplacera.',
       otherOrganiser: (person) => `Votre agenda contient cet événement avec un autre organisateur\u00a0: ${person}.`,
       takeOver: {

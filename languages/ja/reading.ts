@@ -86,6 +86,7 @@ export const reading: Pages = {
       removed: 'カレンダーから削除しました。',
       undo: '元に戻す',
       undone: '元に戻しました。',
+      concerns: (title) => `カレンダーの「${title}」を変更します。`,
       otherTime: 'カレンダーのこの予定は日時が異なります。回答すると移動します。',
       otherOrganiser: (person) => `カレンダーのこの予定は主催者が異なります：${person}`,
       takeOver: {

@@ -90,6 +90,7 @@ export const reading: Pages = {
       removed: 'Removido do seu calendário.',
       undo: 'Desfazer',
       undone: 'Ação desfeita.',
+      concerns: (title) => `Isto altera “${title}” no seu calendário.`,
       otherTime: 'Seu calendário tem este evento em outro horário. Uma resposta o remarca.',
       otherOrganiser: (person) => `Seu calendário tem este evento de outro organizador: ${person}.`,
       takeOver: {

@@ -12,6 +12,7 @@ import { store } from '../data/store.ts';
 import { addressText } from '../format.ts';
 import { originOf } from '../origin/facts.ts';
 import { collections } from '../words/collections.ts';
+import { origin } from '../words/origin.ts';
 import { mailedArguments, notice } from './day.ts';
 import { toastChange } from './told.ts';
 
@@ -46,7 +47,8 @@ export function Offers({ message, part, offer, reload }: Props): ComponentChildr
   const row = (...content: ComponentChildren[]): VNode<any> =>
     h(
       'div',
-      { class: 'invitation-answers' },
+      { class: 'invitation-answers invitation-offer' },
+      h('p', null, words.concerns(offer.title || origin.invitation.untitled)),
       ...content,
       isDoubtful && h('small', { class: 'muted' }, collections.person.doubtful),
     );

@@ -86,6 +86,7 @@ export const collections = translated('mailCollections', {
     removed: 'Removed from your calendar.',
     undo: 'Undo',
     undone: 'Undone.',
+    concerns: (title: string) => `This changes “${title}” in your calendar.`,
     otherTime: 'Your calendar has this event at another time. An answer moves it.',
     otherOrganiser: (person: string) => `Your calendar has this event from another organiser: ${person}.`,
     takeOver: {

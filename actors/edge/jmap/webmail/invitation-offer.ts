@@ -42,7 +42,7 @@ import type { EventChange, EventRef, Person } from '../calendar/shapes.ts';
 import { type Arguments, parseArguments } from '../call.ts';
 import { type Mailed, mailedArguments, readMailed, shownOccurrence } from './mailed-meeting.ts';
 
-export type Offer =
+type Change =
   /** A COUNTER. Only an `open` one can be applied. */
   | { readonly kind: 'proposal'; readonly state: 'open' | 'taken' | 'outdated' | 'notFromGuest' }
   /** A REPLY in the name of a guest, which that guest did not provably send. */
@@ -56,16 +56,21 @@ export type Offer =
   /** A REQUEST for an event that has another organiser. `Invitation/file` takes it with `takesOver`. */
   | { readonly kind: 'newOrganiser'; readonly former: Person };
 
+/** The sender chooses the title in the message, so `title` names the stored event that would change. */
+export type Offer = Change & { readonly title: string };
+
 interface Case extends Mailed {
   readonly context: CollectionContext;
   readonly copy: Copy;
 }
 
 interface Decision {
-  readonly offer: Offer;
+  readonly offer: Change;
   /** @param guest the listed guest for whom an answer counts */
   readonly apply?: (guest: string | undefined) => Promise<EventChange>;
 }
+
+const titleLengthMax = 200;
 
 const address = z.string().refine(isCalendarAddress, 'must be an email address');
 const applyArguments = mailedArguments.extend({ guest: address.optional() });
@@ -85,7 +90,7 @@ function forProposal({ context, copy, message, author }: Case): Decision {
   const [key, part] = [...stored.align(message)][0]!;
   const current = stored.at(key) && occurrenceIn(stored, key);
   const start = message.series.startOf(part);
-  const decided = (state: (Offer & { kind: 'proposal' })['state']): Decision => ({
+  const decided = (state: (Change & { kind: 'proposal' })['state']): Decision => ({
     offer: { kind: 'proposal', state },
   });
   if (!stored.attendees.has(normalised(author))) return decided('notFromGuest');
@@ -224,16 +229,18 @@ async function forRequest({ context, copy, message }: Case): Promise<Decision | 
   return part && stored.timeOf(part) !== message.timeOf(asked) ? { offer: { kind: 'newTime' } } : null;
 }
 
-export async function decide(context: CollectionContext, mailed: Mailed): Promise<Decision | null> {
+async function caseOf(context: CollectionContext, mailed: Mailed): Promise<Case | null> {
   const { user } = context;
-  const { method, message } = mailed;
+  const { message } = mailed;
   const isUsable = message.uid !== '' && message.exceptionCount <= exceptionsMax;
   const copy = isUsable ? await copyOf(context, user.mailboxId, message.uid) : undefined;
-  if (copy?.item.facts.type !== 'VEVENT') return null;
+  return copy?.item.facts.type === 'VEVENT' ? { ...mailed, context, copy } : null;
+}
 
-  const given = { ...mailed, context, copy };
+async function decide(given: Case): Promise<Decision | null> {
+  const { context, copy, method, message } = given;
   const { organiser } = copy.meeting;
-  if (organiser !== '' && (await isOwnAddress(context, user, organiser))) {
+  if (organiser !== '' && (await isOwnAddress(context, context.user, organiser))) {
     if (method === 'COUNTER') return forProposal(given);
     return method === 'REPLY' ? await forReply(given) : null;
   }
@@ -242,9 +249,20 @@ export async function decide(context: CollectionContext, mailed: Mailed): Promis
   return method === 'REQUEST' && organiser !== '' && message.organiser !== '' ? await forRequest(given) : null;
 }
 
+export async function offerFor(context: CollectionContext, mailed: Mailed): Promise<Offer | null> {
+  const given = await caseOf(context, mailed);
+  const decision = given && (await decide(given));
+  if (!decision) return null;
+
+  const [part] = given.copy.meeting.parts.values();
+  return { ...decision.offer, title: textOf(part!, 'SUMMARY').slice(0, titleLengthMax).toWellFormed() };
+}
+
 export async function applyInvitation(context: CollectionContext, given: Arguments): Promise<EventChange> {
   const { guest, ...args } = parseArguments(applyArguments, given);
-  const change = await (await decide(context, await readMailed(context, args)))?.apply?.(guest);
+  const found = await caseOf(context, await readMailed(context, args));
+  const decision = found && (await decide(found));
+  const change = await decision?.apply?.(guest);
   if (change?.conflicts.length === 0) return change;
 
   throw refused('invitationOutdated', {

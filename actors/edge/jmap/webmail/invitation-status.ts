@@ -11,7 +11,7 @@ import type { CollectionContext } from '../calendar/context.ts';
 import { eventTimeOf, viewerText } from '../calendar/event-times.ts';
 import type { EventList, EventOccurrence } from '../calendar/shapes.ts';
 import { type Arguments, invalidArguments, parseArguments } from '../call.ts';
-import { decide, type Offer } from './invitation-offer.ts';
+import { type Offer, offerFor } from './invitation-offer.ts';
 import { mailedArguments, readMailed, shownOccurrence } from './mailed-meeting.ts';
 import { callMethod } from './suggestions.ts';
 
@@ -132,7 +132,7 @@ export async function invitationStatus(context: CollectionContext, given: Argume
     ...standing,
     // The organiser decides a proposal by the conflicts at the proposed time.
     day: await dayOf(context, mailed.method === 'COUNTER' ? meeting : latest, timeZone),
-    offer: (await decide(context, mailed))?.offer ?? null,
+    offer: await offerFor(context, mailed),
     proposable: proposableIn(meeting, context.clock.nowMs(), timeZone),
   };
 }

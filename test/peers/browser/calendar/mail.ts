@@ -148,6 +148,7 @@ async function deciding(t: TestContext, world: World): Promise<void> {
 
   await open(page, 'Count me in');
   await shows(page, 'cy@studio.example is not on the guest list.');
+  await shows(page, 'This changes “Jury” in your calendar.');
   await checkView(tab, 'mail-new-guest');
   await button(page, 'Add as guest').click();
   await shows(page, 'Guest added.');

@@ -85,7 +85,7 @@ const walks: Readonly<Record<string, Walk>> = {
     'mailCollections.person.show',
     'close',
   ],
-  invitation: ['/mail', ...open('Πρόσκληση'), 'see :text("Αθήνα")'],
+  invitation: ['/mail', ...open('Πρόσκληση'), 'see :text("Αθήνα")', 'mailCollections.propose.title', 'close'],
   junk: ['/mail/junk', ...open('Κέρδος'), 'mailList.actions.destroy', 'close'],
   scheduled: [
     '/mail/scheduled',
@@ -127,6 +127,7 @@ const walks: Readonly<Record<string, Walk>> = {
     ...dialogs('collections.calendar.manage', 'calendarEvent.workingHours.title'),
     ...dialogs('collections.calendar.addOther', 'collections.feed.title'),
   ],
+  attachment: [week, 'click .cal-event', 'calendarEvent.details.edit', 'calendarEvent.attachments.addLink'],
   event: [
     week,
     'click .cal-event',

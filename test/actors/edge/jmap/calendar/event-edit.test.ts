@@ -8,7 +8,7 @@ import { fieldsOf } from '../../../../../actors/edge/jmap/calendar/event-fields.
 import { eventTimeOf, wallText } from '../../../../../actors/edge/jmap/calendar/event-times.ts';
 import { reverted } from '../../../../../actors/edge/jmap/calendar/event-undo.ts';
 import { keyIn } from '../../../../../actors/edge/jmap/calendar/series-edit.ts';
-import type { EventFields, Scope } from '../../../../../actors/edge/jmap/calendar/shapes.ts';
+import type { EventFields, Guest, Scope } from '../../../../../actors/edge/jmap/calendar/shapes.ts';
 import { linesOf } from '../../../../../actors/mail/calendar/content-lines.ts';
 import { withoutOccurrence } from '../../../../../actors/mail/calendar/edit.ts';
 import { allTime, occurrencesOf } from '../../../../../actors/mail/calendar/occurrences.ts';
@@ -155,4 +155,14 @@ void test("the later part of a split asks for answers, and shows Google's descri
   assert.equal(fieldsOf(meeting, occurrences(meeting)[0]!).description, 'Agenda\nBudget');
   assert.match(meeting.text, /^X-ALT-DESC;FMTTYPE=text\/html:<b>Agenda/m);
   assert.match(meeting.text, /^ATTENDEE;PARTSTAT=NEEDS-ACTION;RSVP=TRUE:mailto:cy@/m);
+});
+
+void test('a guest is marked if their message is held or refused', () => {
+  const guests = ['1.0', '1.1', '5.3'].map(
+    (status) => `ATTENDEE;SCHEDULE-STATUS=${status}:mailto:g${status}@example.net`,
+  );
+  const meeting = Meeting.of(calendar('e', ['DTSTART:20990504T100000Z', guests]));
+  const markOf = ({ isHeld, isUnreachable }: Guest): string => (isHeld ? 'held' : isUnreachable ? 'refused' : 'sent');
+
+  assert.deepEqual(fieldsOf(meeting, occurrences(meeting)[0]!).guests.map(markOf), ['held', 'sent', 'refused']);
 });

@@ -478,6 +478,14 @@ void test('each change says who gets a message, and one without notice can be fo
   for (const { told } of [removed, await ann.undo(removed)]) assert.deepEqual([told.notified, told.untold], [[], both]);
 });
 
+void test('a guest whose calendar refuses the invitation is not reported as notified', async () => {
+  const [ann, bob] = [await person(), await person()];
+  await bob.create({ guests: [{ email: 'cy@example.net' }] }, 'taken');
+
+  const { told } = await ann.create({ guests: [bob.guest] }, 'taken');
+  assert.deepEqual([told!.notified, told!.failed], [[], [bob.guest.email]]);
+});
+
 void test('the guests of a meeting that another organises are marked and reported as not told', async () => {
   const ann = await person();
   await ann.put([hour('04T10'), 'ORGANIZER:mailto:old@example.com', 'ATTENDEE:mailto:cy@example.net']);
@@ -488,12 +496,8 @@ void test('the guests of a meeting that another organises are marked and reporte
 
 void test('a file reaches the guests, stays private, and fits neither beyond the limit nor into a series', async () => {
   const [ann, bob, cy] = [await person(), await person(), await person()];
-  const file = (kib: number) => ({
-    name: 'a.bin',
-    type: '',
-    url: null,
-    data: Buffer.alloc(kib << 10).toString('base64'),
-  });
+  const bytes = (kib: number): string => Buffer.alloc(kib << 10).toString('base64');
+  const file = (kib: number) => ({ name: 'a.bin', type: '', url: null, data: bytes(kib) });
   await ann.grant(cy, 'read');
   await ann.create({ attachments: [file(500)], guests: [bob.guest], isPrivate: true });
 

@@ -87,7 +87,7 @@ void test('a colleague proposes a time for one date without their own notes, and
   assert.doesNotMatch(card.source, /pointless|RRULE:FREQ=DAILY/);
   for (const line of [time('DTSTART', '05T14'), time('X-MS-OLK-ORIGINALSTART', '05T10'), 'COMMENT:Dentist\\; sorry'])
     assert.ok(card.source.includes(line), line);
-  assert.deepEqual(await card.offer(), { kind: 'proposal', state: 'open' });
+  assert.deepEqual(await card.offer(), { kind: 'proposal', state: 'open', title: 'Plan' });
 
   assert.deepEqual((await card.apply()).told.notified, [colleague]);
   assert.deepEqual(await agenda('plan', colleague), ['04T10 NEEDS-ACTION', '05T14 NEEDS-ACTION', '06T10 NEEDS-ACTION']);
@@ -164,7 +164,10 @@ void test('a cancellation that was not applied removes one date or the event, an
   await save(ann, calendar('booked', [hour('18T10'), daily, 'SEQUENCE:1', 'DTSTAMP:20010101T000000Z', people(cy, me)]));
   const cancel = (...lines: string[]) => mailed('CANCEL', 'service@example.com', 'booked', [people(cy, me), lines]);
   assert.equal(await (await cancel('SEQUENCE:0', 'DTSTAMP:20000101T000000Z')).offer(), null);
-  assert.deepEqual(await (await cancel('SEQUENCE:0', 'DTSTAMP:20020101T000000Z')).offer(), { kind: 'removal' });
+  assert.deepEqual(await (await cancel('SEQUENCE:0', 'DTSTAMP:20020101T000000Z')).offer(), {
+    kind: 'removal',
+    title: '',
+  });
 
   const one = await cancel('SEQUENCE:2', time('RECURRENCE-ID', '19T10'));
   assert.deepEqual((await one.apply()).told.notified, []);
