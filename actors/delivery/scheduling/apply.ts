@@ -32,6 +32,7 @@ import {
   withSequence,
 } from './meeting.ts';
 import type { Method } from './message.ts';
+import { withSeparatedDates } from './revise.ts';
 
 export interface Version {
   readonly key: Key;
@@ -75,7 +76,8 @@ function isOutdated(stored: Meeting, versions: Versions, { method }: Arrival, ke
     const order = sequence - known.sequence || stampOf(part) - known.stampMs;
     if (order < 0 || (order === 0 && method === 'REQUEST' && known.isCancelled)) return true;
   }
-  if (method === 'REPLY') return false;
+  // A direct reply has all answers.
+  if (method === 'REPLY') return [...versions.values()].some((each) => each.isDirect && each.stampMs >= stampOf(part));
 
   // The mail to a group also reaches the members whose calendars have the change already.
   const covers = (each: Version): boolean => each.sequence >= sequence && each.stampMs >= stampOf(part);
@@ -88,7 +90,11 @@ function isOutdated(stored: Meeting, versions: Versions, { method }: Arrival, ke
 
   // An occurrence counts its SEQUENCE by itself, so only the time tells whether the series has replaced it.
   const series = key === null ? undefined : versions.get(null);
-  return series !== undefined && stampOf(part) < series.stampMs && (series.isCancelled || sequence < series.sequence);
+  if (series === undefined || stampOf(part) >= series.stampMs) return false;
+
+  // Google and Outlook mail a series without its changed occurrences. Those stay for as long as it has their dates.
+  const stays = method === 'REQUEST' && stored.regularAt(key!) !== undefined;
+  return series.isCancelled || (sequence < series.sequence && !stays);
 }
 
 /** Organisers also raise SEQUENCE for changes that they announce to no one. An answer stands as long as its time does. */
@@ -133,6 +139,12 @@ function withAllReplies(stored: Meeting, { message, sender }: Arrival): Meeting 
   return stored.withParts(parts.values());
 }
 
+function hasRegularTime(meeting: Meeting, key: Key): boolean {
+  const part = meeting.at(key);
+  const regular = key === null ? undefined : meeting.regularAt(key);
+  return part !== undefined && regular !== undefined && meeting.timeOf(part) === meeting.timeOf(regular);
+}
+
 function withReplies(stored: Meeting, versions: Versions, arrival: Arrival, replies: Parts): Meeting {
   const { sender, isDirect } = arrival;
   if (isDirect) return withAllReplies(stored, arrival);
@@ -141,11 +153,11 @@ function withReplies(stored: Meeting, versions: Versions, arrival: Arrival, repl
   const record = (key: Key, reply: Component): void =>
     void parts.set(key, withReply(stored.at(key)!, sender, answerIn(reply, sender)));
 
-  // The sender does not know the overrides that other people's answers have added.
+  // The sender does not know the overrides that other people's answers have added, or whose mail has crossed the reply.
   const forSeries = replies.get(null);
   if (forSeries !== undefined)
     for (const key of stored.parts.keys())
-      if (!versions.has(key) && stored.at(key) && isRegular(stored, key)) record(key, forSeries);
+      if (!versions.has(key) && hasRegularTime(stored, key)) record(key, forSeries);
 
   for (const [key, reply] of replies) record(key, reply);
   return stored.withParts(parts.values());
@@ -192,10 +204,19 @@ function combined(stored: Meeting, versions: Versions, { message, isDirect }: Ar
     return all.including(requests.keys());
   }
 
-  const isMoved = stored.parts.has(null) && hasMoved(stored, message, null);
+  // A series that only gets longer keeps its changed occurrences.
+  const old = stored.at(null);
+  const isMoved =
+    old !== undefined &&
+    hasMoved(stored, message, null) &&
+    (isCancelled(old) || stored.timeOf(old) !== message.timeOf(master));
   const isLater = (key: Key): boolean => (versions.get(key)?.stampMs ?? 0) > stampOf(master);
+  // A change of one occurrence can overtake the move of its series.
+  const isReset = (key: Key): boolean =>
+    isMoved && (key === null || isCancelled(old) || stored.regularAt(key) !== undefined);
   const kept = [...stored.parts].filter(
-    ([key, part]) => isLater(key) || (!isMoved && !isCancelled(part) && message.at(key) && !isRegular(stored, key)),
+    ([key, part]) =>
+      isLater(key) || (!isReset(key) && !isCancelled(part) && message.at(key) && !isRegular(stored, key)),
   );
   const cancelled = [...versions.values()].filter(
     (each) =>
@@ -227,7 +248,9 @@ function stillDeleted(stored: Meeting, next: Meeting, { isDirect }: Arrival, req
 
 function withRequests(stored: Meeting, versions: Versions, arrival: Arrival, requests: Parts): Meeting {
   const { own, isDirect } = arrival;
-  const current = combined(stored, versions, arrival, requests);
+  const sent = combined(stored, versions, arrival, requests);
+  // The organiser has not kept an answer for the dates that stay, if it is an outside one, or the answer has crossed the change.
+  const current = withSeparatedDates(stored, sent, (address) => address === own);
 
   // The attendee's own overrides carry an answer or an alarm for one occurrence. One that returns has no answer yet.
   const ownKeys = [...stored.parts.keys()].filter((key) => isRegular(stored, key) && !hasMoved(stored, current, key));

@@ -54,6 +54,8 @@ export interface MeetingChange extends WithTlsRequest {
   readonly messageStampMs?: number;
   /** The people whom a guest has added. */
   readonly forwardedTo?: readonly string[];
+  /** Gives an organiser on this server all answers of the guest, even if none has changed. */
+  readonly restatesAnswers?: true;
   /** The addresses with SCHEDULE-FORCE-SEND. */
   readonly forced?: readonly string[];
   /** The address of the person who wrote to a shared calendar. */

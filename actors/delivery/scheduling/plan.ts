@@ -200,17 +200,20 @@ function* fromAttendee(change: MeetingChange, stored: Meeting, saved: Meeting): 
   const before = organisedOf(stored);
   const after = organisedOf(saved);
   const meeting = after.isEmpty ? before : after;
-  if (!isServerScheduled(meeting.organiserLine)) return;
-  if (forwardedTo.length > 0 && !viewOf(after, forwardedTo[0]!).isEmpty) yield forwardOf(change, after, forwardedTo);
+  const isMailed = isServerScheduled(meeting.organiserLine);
+  // An organiser on this server still gets the answers that a client has mailed, because only the copy has all of them.
+  if (!isMailed && !/^CLIENT$/i.test(parameterOf(meeting.organiserLine, 'SCHEDULE-AGENT'))) return;
+  if (isMailed && forwardedTo.length > 0 && !viewOf(after, forwardedTo[0]!).isEmpty) yield forwardOf(change, after, forwardedTo);
 
   const isForced = change.forced?.includes(meeting.organiser) === true;
   const replies = new Map<Key, Component>();
-  const news: Component[] = [];
+  const news = new Map<Key, Component>();
+  const whole = after.including(deletedDatesOf(after).keys());
   let isWithdrawn = false;
   for (const key of keysOf(before, after)) {
     const old = before.at(key);
     const kept = after.at(key);
-    const part = kept ?? old;
+    const part = kept ?? old ?? whole.at(key);
     if (part === undefined || !attendeeOf(part, sender) || (isCancelled(old ?? part) && isCancelled(part))) continue;
 
     // Android removes an occurrence by marking it as cancelled. A cancellation by the organiser has a higher SEQUENCE.
@@ -225,22 +228,24 @@ function* fromAttendee(change: MeetingChange, stored: Meeting, saved: Meeting): 
     const dates = part.properties.filter(({ name }) => name === 'RDATE' || name === 'EXDATE');
     replies.set(key, withAdded(reply, ...dates));
 
-    const isKnown = answer === answerIn(old, sender) && (!old || before.timeOf(old) === meeting.timeOf(part));
-    if (isForced || (answer !== unanswered && !isKnown)) news.push(reply);
-    else isWithdrawn ||= answer !== answerIn(old, sender) || old === undefined;
+    const former = old || kept ? answerIn(old, sender) : answer;
+    const isKnown = answer === former && (!old || before.timeOf(old) === meeting.timeOf(part));
+    // The organiser would take a new answer for the series as one for this occurrence too.
+    const isException = news.has(null) && answer !== answerIn(after.at(null), sender);
+    if (isForced || (answer !== unanswered && (!isKnown || isException))) news.set(key, reply);
+    else isWithdrawn ||= answer !== former || (old === undefined && kept !== undefined);
   }
-  if (news.length === 0 && !isWithdrawn) return;
+  if (news.size === 0 && !isWithdrawn && !change.restatesAnswers) return;
 
   // A colleague gets all answers, so the last message leaves both calendars equal.
   const direct = messageOf(change, 'REPLY', meeting.withParts(replies.values()));
-  const notices =
-    news[0] && !firstOf(news[0], 'RECURRENCE-ID')
-      ? [messageOf(change, 'REPLY', meeting.withParts(news))]
-      : separately(change, 'REPLY', meeting, news);
+  const notices = news.has(null)
+    ? [messageOf(change, 'REPLY', meeting.withParts(news.values()))]
+    : separately(change, 'REPLY', meeting, [...news.values()]);
   yield {
     recipients: [meeting.organiser, ...(change.copiedTo ? [change.copiedTo] : [])],
     direct,
-    notices,
+    notices: isMailed ? notices : [],
     isUpdate: false,
   };
 }

@@ -10,6 +10,7 @@ import { accountAt, isSameDomain, roomOf } from '../../user-data/collection-acce
 import { withValue } from '../../mail/calendar/edit.ts';
 import { applyMessage, lastStampOf } from './apply.ts';
 import { tasksForAssistants } from './assistants.ts';
+import { deletedDatesOf } from './guest-copy.ts';
 import { answerIn, isCancelled, type Key, Meeting, mapPeople, unanswered, withAnswer } from './meeting.ts';
 import { digestOf, type ItipMessage, exceptionsMax, type SchedulingContext, taskOf } from './message.ts';
 import { decideBooking, takesFreeDates } from './rooms.ts';
@@ -63,6 +64,8 @@ interface Step extends Delivery {
   readonly next: Meeting;
   /** True if the owner has declined by removing the copy. */
   readonly wasRemoved: boolean;
+  /** True if the sender has an account on this server. */
+  readonly isFromHere: boolean;
 }
 
 /** Showing each answer to each attendee costs the square of their number. */
@@ -71,9 +74,12 @@ const sharingAttendeesMax = 50;
 const hasDeclined = (meeting: Meeting, own: string): boolean =>
   [...meeting.parts.values()].every((part) => answerIn(part, own) === 'DECLINED');
 
+const hasAnswer = (meeting: Meeting, own: string): boolean =>
+  deletedDatesOf(meeting).size > 0 || [...meeting.parts.values()].some((part) => answerIn(part, own) !== unanswered);
+
 function forPerson(
   context: SchedulingContext,
-  { id, message, mayCreate, isQuiet, isDirect, own, copy, sent, next, wasRemoved }: Step,
+  { id, message, mayCreate, isQuiet, isDirect, own, copy, sent, next, wasRemoved, isFromHere }: Step,
 ): Write {
   if (copy === undefined && (!mayCreate || next.isEmpty || hasDeclined(next, own))) return {};
 
@@ -99,7 +105,17 @@ function forPerson(
     return { changes, tasks: shares ? [taskOf(newId(context), uid, { kind: 'shareAnswers', uid })] : [] };
   }
 
-  if (!isDirect || message.method !== 'REQUEST') return { changes };
+  if (message.method !== 'REQUEST') return { changes };
+
+  // Mail can cross an answer, or come in another order. So an organiser on this server gets all answers after each message.
+  if (!isDirect) {
+    const isAnswered = isFromHere && [sent, copy?.meeting, next].some((each) => each && hasAnswer(each, own));
+    const change = { uid, sender: own, before: next.text, after: next.text, sendsNoMail: true };
+    return {
+      changes,
+      tasks: isAnswered ? tasksFor(context, { ...change, role: 'attendee', restatesAnswers: true }) : [],
+    };
+  }
 
   // The guest's answers count. The organiser can have lost one in a restore, or get one that this change has outdated on its way.
   const formerAt = (key: Key): string | undefined =>
@@ -238,12 +254,14 @@ export async function receive(
     const current = wasRemoved ? afterRemoval(applied.meeting, own, memo.value) : applied.meeting;
     const isFirst = copy === undefined && room === null && method === 'REQUEST';
     const next = isFirst ? new Meeting(await withDefaultReminders(context, account, current.calendar)) : current;
-    const step = { ...delivery, account, own, copy, sent, next, wasRemoved };
+    const isFromHere = isDirect || (await accountAt(context, sender)) !== null;
+    const step = { ...delivery, account, own, copy, sent, next, wasRemoved, isFromHere };
     const parts = room && method !== 'REPLY' ? await forRoom(context, room, step) : forPerson(context, step);
     const createdMs = isFirst ? lastStampOf(sent) : memo.value.createdMs;
     const value: History = {
       receipts: withReceipt(memo.value.receipts, delivery.id),
-      versions: applied.versions,
+      // The invitation that a client has mailed may still be on its way.
+      versions: isFirst && !delivery.mayCreate ? memo.value.versions : applied.versions,
       ...(createdMs !== undefined && { createdMs }),
       ...(removedSequence !== undefined && { removedSequence }),
     };

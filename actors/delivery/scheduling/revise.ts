@@ -91,6 +91,16 @@ export function withSingleAnswers(stored: Meeting, sent: Meeting, own = ''): Mee
   return sent.withParts([...sent.parts.values(), ...missing]);
 }
 
+const isRoom = (line: Property): boolean => /^ROOM$/i.test(parameterOf(line, 'CUTYPE'));
+
+/** Restores the overrides that a client has dropped although they hold people's answers. Dropping a room's refusal asks it again. */
+function withDroppedAnswers(stored: Meeting, sent: Meeting, organiser: string): Meeting {
+  const people = stored.map((part) => mapPeople(part, 'ATTENDEE', (line) => (isRoom(line) ? null : line)));
+  const whole = withSingleAnswers(people, sent, organiser);
+  const restored = withAnswersOf(people, whole, organiser);
+  return whole.map((part, key) => (sent.parts.has(key) ? part : restored.parts.get(key)!));
+}
+
 /** True if a change takes back what attendees have been sent. All later messages must outrank that, whichever part they are for. */
 function withdraws(stored: Meeting, next: Meeting): boolean {
   if (hasNewDate(next, stored) && !hasMoved(stored, next, null)) return true;
@@ -109,12 +119,13 @@ function withdraws(stored: Meeting, next: Meeting): boolean {
  * A series has one answer for all its regular occurrences. If it gains some, overrides separate them from those that stay: for the new
  * ones, or else for the old ones. With too many of both, the guests answer the entire series again.
  */
-function withSeparatedDates(stored: Meeting, sent: Meeting, organiser: string): Meeting {
+export function withSeparatedDates(stored: Meeting, sent: Meeting, counts: (address: string) => boolean): Meeting {
   const master = stored.at(null);
   // A room answers again by itself.
   const isAnswered = (line: Property): boolean =>
-    addressOf(line) !== organiser && answerOf(line) !== unanswered && !/^ROOM$/i.test(parameterOf(line, 'CUTYPE'));
-  if (!master || isCancelled(master) || !propertiesOf(master, 'ATTENDEE').some(isAnswered)) return sent;
+    counts(addressOf(line)) && answerOf(line) !== unanswered && !isRoom(line);
+  if (!master || !sent.parts.has(null) || isCancelled(master) || !propertiesOf(master, 'ATTENDEE').some(isAnswered))
+    return sent;
   if (!hasNewDate(stored, sent) && reinstatedKeys(stored, sent).length === 0) return sent;
 
   const added = new Set(reinstatedKeys(stored, sent));
@@ -148,8 +159,10 @@ export function reviseAsOrganiser(
   keepsAnswers: boolean,
   organiser: string = sent.organiser,
 ): Meeting {
-  const known = keepsAnswers ? withAnswersOf(stored, withSingleAnswers(stored, sent), organiser) : sent;
-  const merged = withSeparatedDates(stored, known, organiser);
+  const known = keepsAnswers
+    ? withAnswersOf(stored, withSingleAnswers(stored, sent), organiser)
+    : withDroppedAnswers(stored, sent, organiser);
+  const merged = withSeparatedDates(stored, known, (address) => address !== organiser);
   const isReinstated = reinstatedKeys(stored, merged).length > 0;
   const sequenceMin = merged !== known || withdraws(stored, merged) ? stored.sequence + 1 : 0;
 

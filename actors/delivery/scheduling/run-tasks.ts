@@ -94,15 +94,18 @@ async function isRelayed({ core, options }: SchedulingContext, { address }: Acco
   );
 }
 
+async function localAccountAt(context: SchedulingContext, address: string): Promise<AccountFacts | null> {
+  const account = await accountAt(context, address);
+  return account !== null && !(await isRelayed(context, account)) ? account : null;
+}
+
 async function colleagueAt(
   { context, account }: Run,
   address: string,
   of: MeetingChange['formerOwner'] = account,
 ): Promise<AccountFacts | null> {
-  const other = await accountAt(context, address);
-  return other !== null && (await areColleagues(context, of, other)) && !(await isRelayed(context, other))
-    ? other
-    : null;
+  const other = await localAccountAt(context, address);
+  return other !== null && (await areColleagues(context, of, other)) ? other : null;
 }
 
 /** A task can wait for days, and the removal of an address changes only the calendars. */
@@ -132,8 +135,9 @@ async function deliverTo(
   if (await hasNewOwner(run, change, address)) return { address, status: 'failed', mail: 'none' };
 
   const { formerOwner } = change;
-  const colleague =
-    (formerOwner && (await colleagueAt(run, address, formerOwner))) ?? (await colleagueAt(run, address));
+  const known = (formerOwner && (await colleagueAt(run, address, formerOwner))) ?? (await colleagueAt(run, address));
+  // An answer changes only the guest's own line, so it also goes straight to an organiser in another domain.
+  const colleague = known ?? (direct.method === 'REPLY' ? await localAccountAt(context, address) : null);
   if (colleague === null || isForward) return { address, status: 'mailed', mail: 'message' };
   if (colleague.accountId === account.accountId) return { address, status: 'delivered', mail: 'none' };
 
@@ -171,6 +175,8 @@ async function deliverTo(
   caused.push(...received.queues.map((queue) => ({ owner: colleague.mailboxId, queue })));
   const requests = received.isRoom ? await askRoomAgain(context, account, change, address).catch(refusalIn(run)) : null;
   caused.push(...(requests ?? []).map(({ queue }) => ({ owner: account.mailboxId, queue })));
+
+  if (known === null) return { address, status: 'mailed', mail: 'message' };
 
   const status = received.isAuthorised ? 'delivered' : 'notAuthorised';
   return { address, status, mail: received.isRoom ? 'none' : 'notification' };

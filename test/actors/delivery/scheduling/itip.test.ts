@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { applyMessage, type Version } from '../../../../actors/delivery/scheduling/apply.ts';
+import { withDeletedDates } from '../../../../actors/delivery/scheduling/guest-copy.ts';
 import { Meeting } from '../../../../actors/delivery/scheduling/meeting.ts';
 import type { ItipMessage, Method } from '../../../../actors/delivery/scheduling/message.ts';
 import { dispatchesOf } from '../../../../actors/delivery/scheduling/plan.ts';
@@ -203,4 +204,59 @@ void test('a message that names an occurrence by its midnight finds it, with or 
     [time('RECURRENCE-ID', '05T10'), hour('05T10')],
   ])
     assert.deepEqual([...Meeting.of(calendar('m', stored)).align(message).keys()], [Date.UTC(2099, 4, 5, 8)]);
+});
+
+const longer = [hour('04T10'), 'RRULE:FREQ=DAILY;COUNT=4', both];
+const agendaAfter = (start: string | null, ...messages: ItipMessage[]): string =>
+  agendaOf(after(bob, start, ...messages), bob)
+    .join()
+    .replaceAll(' NEEDS-ACTION', '');
+
+void test('a changed occurrence outlasts a longer series, in any order of arrival', () => {
+  const first = mail('REQUEST', ann, [...series, version(0, 1)]);
+  const moved = mail('REQUEST', ann, [second, hour('05T15'), both, version(1, 2)]);
+  const extended = mail('REQUEST', ann, [...longer, version(2, 3)]);
+  assert.equal(agendaAfter(null, first, moved, extended), '04T10,05T15,06T10,07T10');
+  assert.equal(agendaAfter(null, first, extended, moved), '04T10,05T15,06T10,07T10');
+});
+
+void test('a changed occurrence can overtake the move of its series', () => {
+  const first = mail('REQUEST', ann, [hour('04T08'), daily, both, version(0, 1)]);
+  const moved = mail('REQUEST', ann, [second, hour('05T15'), both, version(2, 3)]);
+  assert.equal(agendaAfter(null, first, moved, mail('REQUEST', ann, [...series, version(3, 4)])), '04T10,05T15,06T10');
+});
+
+void test("a guest's answer stands for the dates that a longer series keeps", () => {
+  const accepted = calendar('m', [hour('04T10'), daily, people(ann), guest(bob, 'ACCEPTED'), version(0, 1)]);
+  assert.equal(
+    agendaAfter(accepted, mail('REQUEST', ann, [...longer, version(1, 2)])),
+    '04T10 ACCEPTED,05T10 ACCEPTED,06T10 ACCEPTED,07T10',
+  );
+});
+
+void test('an answer for the series counts for an occurrence that has only got another title', () => {
+  const stored = calendar('m', series, [second, hour('05T10'), both, 'SUMMARY:Guests']);
+  const reply = mail('REPLY', bob, [hour('04T10'), people(ann), guest(bob, 'ACCEPTED')]);
+  assert.deepEqual(agendaOf(after(ann, stored, reply), bob), ['04T10 ACCEPTED', '05T10 ACCEPTED', '06T10 ACCEPTED']);
+});
+
+void test("the answer for one occurrence stays if the organiser's client drops its override", () => {
+  const stored = Meeting.of(calendar('m', series, [second, hour('05T10'), people(ann, eve), guest(bob, 'DECLINED')]));
+  const { text } = reviseAsOrganiser(stored, Meeting.of(calendar('m', series)), false);
+  assert.deepEqual(agendaOf(text, bob), ['04T10 NEEDS-ACTION', '05T10 DECLINED', '06T10 NEEDS-ACTION']);
+});
+
+void test('a new answer for the series declines the deleted dates again', () => {
+  const key = Date.UTC(2099, 4, 5, 8);
+  const copyWith = (answer: string): string => {
+    const copy = Meeting.of(calendar('m', [hour('04T10'), daily, people(ann), guest(bob, answer)]));
+    return withDeletedDates(copy, new Map([[key, copy.timeOf(copy.at(key)!)]])).text;
+  };
+  const versions = { before: copyWith('DECLINED'), after: copyWith('ACCEPTED') };
+  const [dispatch] = dispatchesOf({ uid: 'm', role: 'attendee', sender: bob, stampMs: 0, ...versions });
+  assert.deepEqual(agendaOf(after(ann, calendar('m', series), ...dispatch!.notices), bob), [
+    '04T10 ACCEPTED',
+    '05T10 DECLINED',
+    '06T10 ACCEPTED',
+  ]);
 });

@@ -1,0 +1,52 @@
+/** Accounts on this server stay in step although the mail between them comes late, or crosses an answer. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { receive } from '../../../../actors/delivery/scheduling/receive.ts';
+import { runTasks } from '../../../../actors/delivery/scheduling/run-tasks.ts';
+import { accountAt } from '../../../../actors/user-data/collection-access/people.ts';
+import { type Account, agenda, context, invite, mailCount, person, reply, run, save, trio } from './calendar-world.ts';
+import { calendar, daily, guest, hour, type Lines, people, time } from './meetings.ts';
+
+const byClient = (lines: readonly string[]): string[] =>
+  lines.map((line) => line.replace(':mailto', ';SCHEDULE-AGENT=CLIENT:mailto'));
+
+async function mailTo(to: Account, from: Account, id: string, event: Lines): Promise<void> {
+  const message = { method: 'REQUEST', sender: from.address, text: calendar('m', event) } as const;
+  await receive(context, to, { id, message, isDirect: false, mayCreate: true, isQuiet: false });
+  await runTasks(context, to.mailboxId);
+}
+
+void test('a guest in another domain repeats an answer that a mailed update has crossed', async () => {
+  await run('domain add second.example');
+  await run('account add dee@second.example');
+  const ann = await person();
+  const dee = (await accountAt(context, 'dee@second.example'))!;
+  const series = [hour('04T10'), daily, byClient(invite(ann, dee))];
+  await save(ann, [series]);
+  await mailTo(dee, ann, 'first', series);
+  await reply(dee, 'ACCEPTED');
+
+  const retitled = [time('RECURRENCE-ID', '05T10'), hour('05T10'), 'SUMMARY:Guests', byClient(invite(ann, dee))];
+  await save(ann, [series, retitled]);
+  const count = await mailCount(ann);
+  await mailTo(dee, ann, 'second', retitled);
+  assert.deepEqual(await agenda(ann, dee), ['04T10 ACCEPTED', '05T10 ACCEPTED', '06T10 ACCEPTED']);
+  assert.equal(await mailCount(ann), count);
+});
+
+void test('the organiser has an answer that a client mails itself, and gets no second message', async () => {
+  const [ann, bob] = await trio();
+  await save(ann, [[hour('04T10'), invite(ann, bob)]]);
+  await save(bob, [[hour('04T10'), byClient(people(ann.address)), guest(bob.address, 'TENTATIVE')]]);
+  assert.deepEqual(await agenda(ann, bob), ['04T10 TENTATIVE']);
+  assert.equal(await mailCount(ann), 0);
+});
+
+void test("a client's invitation that a change without news has overtaken still enters the calendar", async () => {
+  const [ann, bob, cy] = await trio();
+  const first = [hour('04T10'), 'DTSTAMP:20200101T000000Z', byClient(invite(ann, bob, cy))];
+  await save(ann, [first]);
+  await save(ann, [[hour('04T10'), invite(ann, bob)]], { isByServer: true });
+  await mailTo(bob, ann, 'late', first);
+  assert.deepEqual(await agenda(bob), ['04T10 NEEDS-ACTION']);
+});
