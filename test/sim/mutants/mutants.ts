@@ -6,6 +6,7 @@ import type { Given } from '../plan.ts';
 import { accountsMutants } from './accounts-mutants.ts';
 import { backupMutants } from './backup-mutants.ts';
 import { copyCountMutants } from './copy-count-mutants.ts';
+import { meetingsMutants } from './meetings-mutants.ts';
 import { membershipMutants } from './membership-mutants.ts';
 import { outboundMutants } from './outbound-mutants.ts';
 import { peopleMutants } from './people-mutants.ts';
@@ -474,4 +475,5 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
   ...peopleMutants,
   ...scenarioMutants,
   ...accountsMutants,
+  ...meetingsMutants,
 ];

@@ -6,7 +6,7 @@ import type { SimOptions } from '../options.ts';
 import { describeStep, drawPlan, type Plan, runPlan, type Scenario, shrinkPlan } from './scenario.ts';
 import { accounts } from './scenarios/accounts/accounts.ts';
 import { mail } from './scenarios/mail.ts';
-import { meetings } from './scenarios/meetings.ts';
+import { meetings } from './scenarios/meetings/meetings.ts';
 
 export const scenarios: Readonly<Record<string, Scenario>> = { mail, meetings, accounts };
 

@@ -17,6 +17,8 @@ export interface Scenario<State = unknown> {
   readonly steps: Readonly<Record<string, StepKind<State>>>;
   /** The share of crashes, restarts, days, backups and restores among the steps. Default: 0.35. */
   readonly eventShare?: number;
+  /** Returns the size of a seed's cluster. Three nodes cost twice the CPU time of one. Default: three, in two of three seeds. */
+  readonly nodesOf?: (seed: number) => Plan['nodes'];
   /** Throws if the office contradicts the history. */
   check(office: Office, history: readonly Operation[], state: State): Promise<unknown>;
 }
@@ -97,9 +99,9 @@ const eventKinds = [
 const drawnStepsMax = 30;
 
 export function drawPlan(
-  { steps, eventShare = 0.35 }: Scenario,
+  { steps, eventShare = 0.35, nodesOf = (seed) => (seed % 3 === 0 ? 1 : 3) }: Scenario,
   seed: number,
-  nodes: Plan['nodes'] = seed % 3 === 0 ? 1 : 3,
+  nodes: Plan['nodes'] = nodesOf(seed),
 ): Plan {
   const taken = Object.keys(steps).find((kind) => eventKinds.includes(kind));
   if (taken !== undefined)

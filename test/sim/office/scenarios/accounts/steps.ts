@@ -7,7 +7,7 @@ import type { CliRow } from '../../../../../runtime/cli/cli-row.ts';
 import { type JmapUser, NoMailbox } from '../../../../support/jmap-user.ts';
 import type { Office } from '../../office.ts';
 import type { Step, StepKind } from '../../scenario.ts';
-import { call, eventsOf, timeOn } from '../meetings.ts';
+import { call, eventsOf, timeOn } from '../meetings/page.ts';
 import type { Source } from './directories.ts';
 import { drawAddress, guess, spareDomain, type Use, vacant } from './draw.ts';
 import { at } from './owners.ts';
