@@ -290,8 +290,16 @@ function isAuthorised(stored: Meeting, { method, message, sender, own, formerOrg
   return stored.isEmpty || stored.organiser === sender || stored.organiser === formerOrganiser;
 }
 
+/** True if the organiser's client has mailed a later change while this one waited. */
+function isOvertaken(seen: readonly Version[], { method, message }: Arrival): boolean {
+  const stampMs = Math.max(...[...message.parts.values()].map(stampOf));
+  const isLater = (each: Version): boolean => each.sequence > message.sequence && each.stampMs > stampMs;
+  return method !== 'REPLY' && seen.some((each) => !each.isDirect && isLater(each));
+}
+
 /** @param seen the versions that earlier calls have returned for this sender and UID */
-export function applyMessage(copy: Meeting, seen: readonly Version[], arrival: Arrival): Applied {
+export function applyMessage(copy: Meeting, seen: readonly Version[], given: Arrival): Applied {
+  const arrival = isOvertaken(seen, given) ? { ...given, isDirect: false } : given;
   const { method, message, sender, isDirect } = arrival;
   const stored = organisedOf(copy);
   if (!isAuthorised(stored, arrival)) return 'notAuthorised';

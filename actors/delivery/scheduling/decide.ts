@@ -17,7 +17,7 @@ import {
 } from '../../user-data/collection-access/people.ts';
 import type { Change, Item, Memo, Task } from '../../user-data/collections/protocol.ts';
 import { storeInInbox } from '../routing/server-notice.ts';
-import { hasOnlyNewGroups, withGroupMembers } from './groups.ts';
+import { groupOf, hasOnlyNewGroups, withGroupMembers } from './groups.ts';
 import { reviseAsGuest } from './guest-copy.ts';
 import {
   addressOf,
@@ -265,10 +265,13 @@ async function asOrganiser(
   const own = sent.attendees.has(sender) ? sender : await attendingAddress(context, account, sent);
   const keepsAnswers = typeof target.ifEtag !== 'string' || target.ifEtag === '*';
   const marked = await withRoomsMarked(context, account, sent);
+  const memberCount = [...stored.attendees.values()].filter(groupOf).length;
   const expanded = await withGroupMembers(context, account, {
     stored,
     sent: marked,
-    isComplete: target.isByServer === true,
+    // Only a client that has read the item has its ETag. The Schedule-Tag comes with the reply to a write.
+    isComplete:
+      target.isByServer === true || !keepsAnswers || (target.ifScheduleTag !== undefined && memberCount === 1),
   });
   const meeting = await withRecordsSettled(context, stored, reviseAsOrganiser(stored, expanded, keepsAnswers, own));
   if (!stored.isEmpty) return meeting;

@@ -255,13 +255,15 @@ export async function receive(
     const isFirst = copy === undefined && room === null && method === 'REQUEST';
     const next = isFirst ? new Meeting(await withDefaultReminders(context, account, current.calendar)) : current;
     const isFromHere = isDirect || (await accountAt(context, sender)) !== null;
-    const step = { ...delivery, account, own, copy, sent, next, wasRemoved, isFromHere };
+    // The invitation that a client has mailed can be late, and would then be outdated.
+    const mayCreate =
+      delivery.mayCreate || (isFirst && memo.value.versions.length === 0 && removedSequence === undefined);
+    const step = { ...delivery, mayCreate, account, own, copy, sent, next, wasRemoved, isFromHere };
     const parts = room && method !== 'REPLY' ? await forRoom(context, room, step) : forPerson(context, step);
     const createdMs = isFirst ? lastStampOf(sent) : memo.value.createdMs;
     const value: History = {
       receipts: withReceipt(memo.value.receipts, delivery.id),
-      // The invitation that a client has mailed may still be on its way.
-      versions: isFirst && !delivery.mayCreate ? memo.value.versions : applied.versions,
+      versions: applied.versions,
       ...(createdMs !== undefined && { createdMs }),
       ...(removedSequence !== undefined && { removedSequence }),
     };

@@ -4,7 +4,19 @@ import { test } from 'node:test';
 import { receive } from '../../../../actors/delivery/scheduling/receive.ts';
 import { runTasks } from '../../../../actors/delivery/scheduling/run-tasks.ts';
 import { accountAt } from '../../../../actors/user-data/collection-access/people.ts';
-import { type Account, agenda, context, invite, mailCount, person, reply, run, save, trio } from './calendar-world.ts';
+import {
+  type Account,
+  agenda,
+  context,
+  invite,
+  itemOf,
+  mailCount,
+  person,
+  reply,
+  run,
+  save,
+  trio,
+} from './calendar-world.ts';
 import { calendar, daily, guest, hour, type Lines, people, time } from './meetings.ts';
 
 const byClient = (lines: readonly string[]): string[] =>
@@ -49,4 +61,20 @@ void test("a client's invitation that a change without news has overtaken still 
   await save(ann, [[hour('04T10'), invite(ann, bob)]], { isByServer: true });
   await mailTo(bob, ann, 'late', first);
   assert.deepEqual(await agenda(bob), ['04T10 NEEDS-ACTION']);
+});
+
+void test("a change that has waited does not take back a later one that the organiser's client has mailed", async () => {
+  const [ann, bob] = await trio();
+  await mailTo(bob, ann, 'later', [hour('04T15'), 'SEQUENCE:2', 'DTSTAMP:20980101T000000Z', invite(ann, bob)]);
+  await save(ann, [[hour('04T10'), 'SEQUENCE:1', invite(ann, bob)]]);
+  assert.deepEqual(await agenda(bob), ['04T15 NEEDS-ACTION']);
+});
+
+void test('a client that has read the meeting can remove the last member of a group', async () => {
+  const [ann, bob] = await trio();
+  await run(`group create pair@example.org ${ann.address} ${bob.address}`);
+  const event = [hour('04T10'), people(ann.address, 'pair@example.org')];
+  await save(ann, [event]);
+  await save(ann, [event], { ifEtag: (await itemOf(ann))!.etag });
+  assert.deepEqual(await agenda(bob), ['04T10 CANCELLED']);
 });
