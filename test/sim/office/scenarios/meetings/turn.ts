@@ -74,7 +74,12 @@ export class Turn {
   think(): number {
     const { office, state } = this;
     state.aheadMs += 2_000;
-    for (const { id } of office.world.machines) office.setClockAhead(state.aheadMs, id);
+    for (const { id, life } of office.world.machines) {
+      office.setClockAhead(state.aheadMs, id);
+      // A cluster would keep its confirmed time for a while.
+      const clock = office.world.machines.length > 1 ? life?.clock : undefined;
+      clock?.setConfirmed?.(clock.machineMs!() - clock.monotonicMs(), true);
+    }
     return office.clock.nowMs() + state.aheadMs;
   }
 
