@@ -46,7 +46,7 @@ export async function withRoomsMarked(context: SchedulingContext, organiser: Use
   );
 }
 
-/** True if the address is a room of the owner's domain, and its calendar lacks the meeting at that time. */
+/** True if the address is a room of the owner's domain, and it is removed, or its calendar lacks the meeting at that time. */
 export async function lacksBooking(
   context: SchedulingContext,
   owner: User,
@@ -55,7 +55,8 @@ export async function lacksBooking(
   time: TimeRange,
 ): Promise<boolean> {
   const room = await accountAt(context, address);
-  if (room === null || !isSameDomain(room, owner) || (await roomOf(context, room)) === null) return false;
+  if (room === null) return isSameDomain({ address }, owner) && (await partyAt(context, address)) === null;
+  if (!isSameDomain(room, owner) || (await roomOf(context, room)) === null) return false;
 
   const copy = await copyOf(context, room.mailboxId, uid);
   return copy === undefined || busyPeriodsOf(copy.meeting.calendar, time).length === 0;

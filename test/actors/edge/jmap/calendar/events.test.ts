@@ -435,6 +435,8 @@ void test('a room takes the free dates on request, and counts as booked only whi
   await core.ask(collectionsOf(mailboxId), { kind: 'write', viewer: 'owner', changes }, options);
   assert.equal(await answersIn(ann, 'rooms'), 'dddd');
   assert.equal(await answersIn(bob, 'rooms'), 'a');
+  await world.admin.json(['account', 'remove', room.facts.address, '--yes']);
+  assert.equal(await answersIn(bob, 'rooms'), 'd');
 });
 
 void test('a room that was invited like a guest stays booked through a split and its Undo', async () => {
