@@ -113,7 +113,11 @@ export async function withGroupMembers(
     const members = await colleaguesIn(context, organiser, party.id, attendeesMax - meeting.attendees.size);
     const parameters = { PARTSTAT: unanswered, RSVP: 'TRUE', MEMBER: `mailto:${group}` };
     const leftOut = leftOutOf(stored.isEmpty ? sent : stored);
-    const isWanted = ({ address }: User): boolean => !leftOut.has(address) || !(stored.isEmpty || invited.has(group));
+    // The client has listed a member without MEMBER itself, so it has left them out on purpose.
+    const isRemoved = (address: string): boolean =>
+      invited.has(group) && invited.has(address) && groupOf(invited.get(address)) === '';
+    const isWanted = ({ address }: User): boolean =>
+      !isRemoved(address) && (!leftOut.has(address) || !(stored.isEmpty || invited.has(group)));
     const lines = members
       .filter(isWanted)
       .map(({ address, displayName }) =>

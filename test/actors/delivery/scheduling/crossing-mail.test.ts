@@ -70,6 +70,14 @@ void test("a change that has waited does not take back a later one that the orga
   assert.deepEqual(await agenda(bob), ['04T15 NEEDS-ACTION']);
 });
 
+void test('a member whom a client has listed beside the group stays removed', async () => {
+  const [ann, bob, cy] = await trio();
+  await run(`group create trio@example.org ${ann.address} ${bob.address} ${cy.address}`);
+  await save(ann, [[hour('04T10'), people(ann.address, 'trio@example.org', bob.address, cy.address)]]);
+  await save(ann, [[hour('04T10'), people(ann.address, 'trio@example.org', bob.address)]]);
+  assert.deepEqual(await agenda(cy), ['04T10 CANCELLED']);
+});
+
 void test('a client that has read the meeting can remove the last member of a group', async () => {
   const [ann, bob] = await trio();
   await run(`group create pair@example.org ${ann.address} ${bob.address}`);
