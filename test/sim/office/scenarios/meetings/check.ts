@@ -35,6 +35,10 @@ const describe = ({ startMs, endMs, part }: Occurrence): string =>
 
 const isSameTime = (a: Occurrence, b: Occurrence): boolean => a.startMs === b.startMs && a.endMs === b.endMs;
 
+/** Mail that a client or an outside organiser sends to the group reaches all members, which the server cannot prevent. */
+const isMailedToGroup = ({ hasGroup, hasClientMail, organiser }: Family): boolean =>
+  hasGroup && (hasClientMail || isOutside(organiser));
+
 export class Check {
   readonly #holdings: ReadonlyMap<string, Holding>;
   readonly #operations: ReadonlyMap<number, Operation>;
@@ -55,13 +59,15 @@ export class Check {
       const isRestored = family.numbers.some((each) => this.#operations.get(each)!.isBeforeRestore);
       if (family.lacksClientMail || (isRestored && (family.hasClientMail || isOutside(family.organiser)))) continue;
 
+      const isStillMailed = (guest: string): boolean =>
+        members.includes(guest) && isMailedToGroup(family) && this.#wasRemoved(family, guest);
       const compared = isRestored ? accounts.filter((each) => each !== dee) : [...accounts, outsideGuest];
-      const guests = compared.filter((each) => each !== family.organiser);
+      const guests = compared.filter((each) => each !== family.organiser && !isStillMailed(each));
       for (const uid of this.#uidsOf(family)) {
         for (const room of rooms) this.#checkRoom(family, uid, room);
         for (const guest of guests) this.#checkDates(family, uid, guest);
         for (const guest of guests) this.#checkAnswers(family, uid, guest, isRestored);
-        if (!isRestored) for (const guest of guests) this.#checkRemoved(family, uid, guest);
+        if (!isRestored) for (const guest of guests) this.#checkRemoved(uid, guest);
       }
     }
   }
@@ -141,23 +147,25 @@ export class Check {
     );
   }
 
+  #wasRemoved({ numbers }: Family, address: string): boolean {
+    return this.#state.organiserActs.some(
+      ({ number, change }) => numbers.includes(number) && change.kind === 'uninvite' && change.address === address,
+    );
+  }
+
   /** Null for a member of the group whom a removal may or may not have reached. */
   #isInvited(family: Family, { part }: Occurrence, guest: string): boolean | null {
     const isListed = attendeeOf(part, guest) !== undefined;
     if (!members.includes(guest) || !(isListed || attendeeOf(part, team))) return isListed;
 
-    const wasRemoved = (address: string): boolean =>
-      this.#state.organiserActs.some(
-        ({ number, change }) =>
-          family.numbers.includes(number) && change.kind === 'uninvite' && change.address === address,
-      );
     // A member who is invited to single dates by name gets only those.
     if (!isListed && this.#datesOf(family.organiser, valueOf(part, 'UID')).some((each) => attendeeOf(each.part, guest)))
       return null;
 
     // A cancellation that others mail to the group also reaches a member who stays invited by name.
-    const isByMail = isOutside(family.organiser) || family.hasClientMail;
-    return (isListed ? isByMail && wasRemoved(team) : wasRemoved(guest)) ? null : true;
+    return (isListed ? isMailedToGroup(family) && this.#wasRemoved(family, team) : this.#wasRemoved(family, guest))
+      ? null
+      : true;
   }
 
   #actsOf(uid: string, guest: string): GuestAct[] {
@@ -248,8 +256,7 @@ export class Check {
     }
   }
 
-  /** A client that mails to a group reaches all its members, which the server cannot prevent. */
-  #checkRemoved({ organiser, hasClientMail }: Family, uid: string, guest: string): void {
+  #checkRemoved(uid: string, guest: string): void {
     const changes = this.#changesOf(uid);
     const removal = changes.findLast(
       (act) =>
@@ -258,7 +265,7 @@ export class Check {
         act.change.key === null &&
         this.#isCertain(act),
     );
-    if (removal === undefined || (members.includes(guest) && (hasClientMail || isOutside(organiser)))) return;
+    if (removal === undefined) return;
 
     const isBack = ({ change, ...act }: OrganiserAct): boolean =>
       change.kind === 'invite' && [guest, team].includes(change.address) && this.#endOf(act) > removal.atMs;

@@ -68,9 +68,10 @@ const creating: StepKind<State> = {
     const { number, args } = step;
     const uid = `meeting-${number}`;
     const place = `Place ${number}`;
-    const unmailed = { hasClientMail: false, lacksClientMail: false };
     state.families.set(number, {
-      ...unmailed,
+      hasGroup: args.guests.includes(team),
+      hasClientMail: false,
+      lacksClientMail: false,
       organiser: args.organiser,
       place,
       uids: [uid],

@@ -188,6 +188,7 @@ export async function organise(turn: Turn, choose: Chooser): Promise<void> {
 
   let change = choose(turn, calendar);
   if (copy === null && change.kind === 'putAgain') throw notPossible('An outside organiser has one calendar.');
+  if (change.kind === 'invite' && change.address === team) family.hasGroup = true;
   state.organiserActs.push({ ...turn.act, change });
   turn.office.world.note(`${turn.number}. ${turn.uid}: ${JSON.stringify(change)}`);
 

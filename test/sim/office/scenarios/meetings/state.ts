@@ -37,6 +37,8 @@ export interface Family {
   readonly numbers: number[];
   /** Ends with the latest of them. */
   latest: Promise<unknown>;
+  /** True once the group has been invited. */
+  hasGroup: boolean;
   /** True if a client has mailed about it. A restore cannot take that back. */
   hasClientMail: boolean;
   /** True if a client could not tell whether its upload was stored, and so whether to mail. */
