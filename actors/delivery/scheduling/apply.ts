@@ -4,7 +4,7 @@
  * Only the stored organiser changes an attendee's copy, and an attendee changes only their own answer. Mail can arrive in any order,
  * so it is compared with the versions that its sender has sent before. Those outlast the copy.
  */
-import { type Component, firstOf, textOf } from '../../mail/calendar/content-lines.ts';
+import { type Component, firstOf, type Property, parameterOf, textOf } from '../../mail/calendar/content-lines.ts';
 import { withProperty } from '../../mail/calendar/edit.ts';
 import { changesFuture } from '../../mail/calendar/occurrences.ts';
 import { dateText, utcText, wallTimeOf } from '../../mail/calendar/values.ts';
@@ -107,6 +107,9 @@ function answersCurrentTime(stored: Meeting, message: Meeting, key: Key, reply: 
   return isSameTime || sequenceOf(reply) >= sequenceOf(part);
 }
 
+/** RFC 6638 §3.2.9 */
+export const isHeld = (attendee: Property | undefined): boolean => parameterOf(attendee, 'SCHEDULE-STATUS') === '1.0';
+
 const withReply = (part: Component, sender: string, answer: string): Component =>
   mapPeople(part, 'ATTENDEE', (attendee, address) => {
     if (address !== sender) return attendee;
@@ -136,7 +139,11 @@ function withAllReplies(stored: Meeting, { message, sender }: Arrival): Meeting 
     const isChanged = answer !== answerIn(parts.get(key) ?? parts.get(null), sender);
     if (isChanged) parts.set(key, withReply(part, sender, answer));
   }
-  return stored.withParts(parts.values());
+
+  // A guest replies when a held message arrives.
+  const released = (line: Property, address: string): Property =>
+    address === sender && isHeld(line) ? having(line, 'SCHEDULE-STATUS', '1.2') : line;
+  return stored.withParts([...parts.values()].map((part) => mapPeople(part, 'ATTENDEE', released)));
 }
 
 function hasRegularTime(meeting: Meeting, key: Key): boolean {

@@ -5,7 +5,10 @@
  * They get the invitation by mail, as do those of a group that would exceed the limit on attendees.
  */
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
+import { pagesOf } from '../../../runtime/base/pages.ts';
 import { groups } from '../../directory/group/protocol.ts';
+import { localDomains } from '../../directory/local-domain/protocol.ts';
+import { domainOfAddress } from '../../mail/address.ts';
 import { type Property, parameterOf } from '../../mail/calendar/content-lines.ts';
 import { newProperty, withAdded } from '../../mail/calendar/edit.ts';
 import {
@@ -21,6 +24,7 @@ import { admissionOf } from '../routing/posting.ts';
 import { addressOf, attendeeOf, having, isServerScheduled, type Meeting, mapPeople, unanswered } from './meeting.ts';
 import { attendeesMax, type SchedulingContext } from './message.ts';
 import { leftOutOf } from './revise.ts';
+import { copyOf } from './stored.ts';
 
 /** Returns the address of the group through which a person is invited, or ''. */
 export function groupOf(attendee: Property | undefined): string {
@@ -28,21 +32,28 @@ export function groupOf(attendee: Property | undefined): string {
   return written === undefined ? '' : addressOf(newProperty('ATTENDEE', written));
 }
 
+const hiddenMembersMax = 20_000;
+
+/** @param withHidden true to include the members of mailing lists and of `@DOMAIN` */
 async function colleaguesIn(
   context: SchedulingContext,
   organiser: User,
   groupId: string,
   countMax: number,
+  withHidden = false,
 ): Promise<User[]> {
   const { core, options } = context;
   const poster = { accountId: organiser.accountId, address: organiser.address, isInternal: true };
   const mailboxIds = new Set<string>();
   const left = new Set([organiser.mailboxId]);
+  const domain = domainOfAddress(organiser.address);
+  let hasDomain = false;
   const end = await new MemberWalk(core, options).visit(groupId, {
     async enter(id) {
       const group = await core.query(groups.ref(id), { kind: 'facts' }, options);
       const isOpen =
-        group?.list === null &&
+        group !== null &&
+        (group.list === null || withHidden) &&
         isSameDomain(group, organiser) &&
         (await admissionOf(core, options, group, poster)) === 'admit';
       return isOpen ? false : 'skip';
@@ -50,10 +61,19 @@ async function colleaguesIn(
     page(_outside, behindAliases, members) {
       for (const { account, suspended } of members) if (account) (suspended ? left : mailboxIds).add(account.mailboxId);
       for (const id of behindAliases.flatMap((each) => each.mailboxIds)) mailboxIds.add(id);
+      hasDomain ||= withHidden && members.some(({ address, suspended }) => address === `@${domain}` && !suspended);
       return mailboxIds.size > countMax;
     },
   });
   if (end !== 'complete') return [];
+
+  const read = (after: string | null) =>
+    core.query(localDomains.ref(domain), { kind: 'addresses', after, limit: 1_000 }, options);
+  for await (const { addresses } of hasDomain ? pagesOf(read) : []) {
+    for (const { type, mailboxId } of addresses)
+      if (type === 'account' && mailboxId !== null) mailboxIds.add(mailboxId);
+    if (mailboxIds.size > countMax) break;
+  }
 
   const found = await mapBounded(
     [...mailboxIds].filter((id) => !left.has(id)),
@@ -61,6 +81,32 @@ async function colleaguesIn(
     (id) => accountOfMailbox(context, id),
   );
   return found.flatMap((each) => (each?.enabled && isSameDomain(each, organiser) ? each : []));
+}
+
+/**
+ * Returns the colleagues who have a meeting only as members of one of these groups, each with that group. Other addresses are ignored.
+ * @param others the people who are listed as guests, or were removed
+ */
+export async function unlistedMembersOf(
+  context: SchedulingContext,
+  organiser: User,
+  uid: string,
+  addresses: readonly string[],
+  others: readonly string[],
+): Promise<Map<string, string>> {
+  const members = new Map<string, string>();
+  const parties = await mapBounded(addresses, queriesAtOnceMax, (address) => partyAt(context, address));
+  if (!parties.some((party) => party?.type === 'group')) return members;
+
+  const known = await mapBounded(others, queriesAtOnceMax, (address) => partyAt(context, address));
+  const knownIds = new Set(known.map((party) => party?.id));
+  for (const [at, party] of parties.entries()) {
+    const all = party?.type === 'group' ? await colleaguesIn(context, organiser, party.id, hiddenMembersMax, true) : [];
+    await mapBounded(all, queriesAtOnceMax, async ({ accountId, mailboxId, address }) => {
+      if (!knownIds.has(accountId) && (await copyOf(context, mailboxId, uid))) members.set(address, addresses[at]!);
+    });
+  }
+  return members;
 }
 
 /** True if a change adds groups, and keeps none that was invited before. Then no guest was removed as a member of one of them. */

@@ -7,7 +7,7 @@
 import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { pagesOf } from '../../../runtime/base/pages.ts';
 import { parameterOf } from '../../mail/calendar/content-lines.ts';
-import { newProperty } from '../../mail/calendar/edit.ts';
+import { newProperty, withAdded } from '../../mail/calendar/edit.ts';
 import { eachOccurrence } from '../../mail/calendar/occurrences.ts';
 import { isInbox, storedHomeOf } from '../../user-data/collection-access/home.ts';
 import { accountAt, queriesAtOnceMax, roomOf, type User } from '../../user-data/collection-access/people.ts';
@@ -21,6 +21,7 @@ import {
   isCancelled,
   Meeting,
   mapPeople,
+  recordPrefix,
   sequenceOf,
   unanswered,
   withAnswer,
@@ -125,7 +126,13 @@ async function transfer(context: SchedulingContext, from: User, to: User, copy: 
     const known = (await formerOrganiserAt(context, from.mailboxId, to.mailboxId, uid)) ?? organiser;
     if (own ? own.meeting.organiser !== known : copy.item.facts.isPrivate) return null;
 
-    const taken = next.map((part, key) => withPersonal(asShared(part), own?.meeting.at(key)));
+    // The records name the removed guests, who must stay out of a group's mail.
+    const taken = next.map((part, key) =>
+      withAdded(
+        withPersonal(asShared(part), own?.meeting.at(key)),
+        ...part.properties.filter(({ name }) => name.startsWith(recordPrefix)),
+      ),
+    );
     const tasks = tasksFor(context, {
       uid,
       role: 'organiser',

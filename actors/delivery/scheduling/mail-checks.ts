@@ -30,9 +30,14 @@ interface Checked {
   readonly account: AccountFacts;
   readonly change: MeetingChange;
   readonly dispatch: Dispatch;
+  /** Set if other checks of the same change send the archive's report. */
+  readonly isArchived?: true;
 }
 
-async function verdictsOf(context: SchedulingContext, { id, account, change, dispatch }: Checked): Promise<Verdicts> {
+async function verdictsOf(
+  context: SchedulingContext,
+  { id, account, change, dispatch, isArchived }: Checked,
+): Promise<Verdicts> {
   const { core, clock, random, options } = context;
   if ((await liveRules(core).revisions()).size === 0 && !(await isScanning(core))) return () => null;
 
@@ -72,7 +77,7 @@ async function verdictsOf(context: SchedulingContext, { id, account, change, dis
   if (ruling === null) return () => null;
 
   // No message follows that the archive would get.
-  if (change.sendsNoMail && change.role === 'organiser' && dispatch.notices.length > 0)
+  if (!isArchived && change.sendsNoMail && change.role === 'organiser' && dispatch.notices.length > 0)
     await sendArchiveReports(
       context,
       ruled,
@@ -94,7 +99,7 @@ async function verdictsOf(context: SchedulingContext, { id, account, change, dis
   };
 }
 
-/** The checks of one dispatch. They run once, for its first colleague. */
+/** The checks of one dispatch. They run once, for its first recipient. */
 export class MailChecks {
   readonly #context: SchedulingContext;
   readonly #checked: Checked;
@@ -103,6 +108,15 @@ export class MailChecks {
   constructor(context: SchedulingContext, checked: Checked) {
     this.#context = context;
     this.#checked = checked;
+  }
+
+  /** Tells whether the message to a person without a calendar here would be rejected. The mail itself reports any other failure. */
+  async rejects(address: string): Promise<boolean> {
+    const verdicts = await (this.#verdicts ??= verdictsOf(this.#context, this.#checked)).catch((error: unknown) => {
+      if (error instanceof OperationError) return null;
+      throw error;
+    });
+    return verdicts?.(address, '') === 'rejected';
   }
 
   /** @throws {OperationError} transient if the rules cannot be read, or a content filter defers the message */

@@ -8,7 +8,7 @@ import { tlsRequestOf, type WithTlsRequest } from '../../mail/tls-request.ts';
 import { withDefaultReminders } from '../../user-data/collection-access/default-reminders.ts';
 import { accountAt, isSameDomain, roomOf } from '../../user-data/collection-access/people.ts';
 import { withValue } from '../../mail/calendar/edit.ts';
-import { applyMessage, lastStampOf } from './apply.ts';
+import { applyMessage, isHeld, lastStampOf } from './apply.ts';
 import { tasksForAssistants } from './assistants.ts';
 import { deletedDatesOf } from './guest-copy.ts';
 import { answerIn, isCancelled, type Key, Meeting, mapPeople, unanswered, withAnswer } from './meeting.ts';
@@ -66,6 +66,8 @@ interface Step extends Delivery {
   readonly wasRemoved: boolean;
   /** True if the sender has an account on this server. */
   readonly isFromHere: boolean;
+  /** True if the organiser's copy shows that the message is held for review. */
+  readonly wasHeld: boolean;
 }
 
 /** Showing each answer to each attendee costs the square of their number. */
@@ -79,7 +81,7 @@ const hasAnswer = (meeting: Meeting, own: string): boolean =>
 
 function forPerson(
   context: SchedulingContext,
-  { id, message, mayCreate, isQuiet, isDirect, own, copy, sent, next, wasRemoved, isFromHere }: Step,
+  { id, message, mayCreate, isQuiet, isDirect, own, copy, sent, next, wasRemoved, isFromHere, wasHeld }: Step,
 ): Write {
   if (copy === undefined && (!mayCreate || next.isEmpty || hasDeclined(next, own))) return {};
 
@@ -113,7 +115,7 @@ function forPerson(
     const change = { uid, sender: own, before: next.text, after: next.text, sendsNoMail: true };
     return {
       changes,
-      tasks: isAnswered ? tasksFor(context, { ...change, role: 'attendee', restatesAnswers: true }) : [],
+      tasks: isAnswered || wasHeld ? tasksFor(context, { ...change, role: 'attendee', restatesAnswers: true }) : [],
     };
   }
 
@@ -254,11 +256,14 @@ export async function receive(
     const current = wasRemoved ? afterRemoval(applied.meeting, own, memo.value) : applied.meeting;
     const isFirst = copy === undefined && room === null && method === 'REQUEST';
     const next = isFirst ? new Meeting(await withDefaultReminders(context, account, current.calendar)) : current;
-    const isFromHere = isDirect || (await accountAt(context, sender)) !== null;
+    const author = isDirect ? null : await accountAt(context, sender);
+    const isFromHere = isDirect || author !== null;
+    const original = author && (await copyOf(context, author.mailboxId, given.uid));
+    const wasHeld = isHeld(original?.meeting.attendees.get(own));
     // The invitation that a client has mailed can be late, and would then be outdated.
     const mayCreate =
       delivery.mayCreate || (isFirst && memo.value.versions.length === 0 && removedSequence === undefined);
-    const step = { ...delivery, mayCreate, account, own, copy, sent, next, wasRemoved, isFromHere };
+    const step = { ...delivery, mayCreate, account, own, copy, sent, next, wasRemoved, isFromHere, wasHeld };
     const parts = room && method !== 'REPLY' ? await forRoom(context, room, step) : forPerson(context, step);
     const createdMs = isFirst ? lastStampOf(sent) : memo.value.createdMs;
     const value: History = {

@@ -27,16 +27,17 @@ import { formerOwnerAt, recordsOf } from '../routing/address-history.ts';
 import { type NoticeText, storeInInbox } from '../routing/server-notice.ts';
 import { tellAssistants } from './assistants.ts';
 import { formerOrganiserAt } from './former-organiser.ts';
-import { groupOf } from './groups.ts';
+import { groupOf, unlistedMembersOf } from './groups.ts';
 import { withTitlesOf } from './guest-copy.ts';
 import { MailChecks } from './mail-checks.ts';
-import { having, isServerScheduled, Meeting, mapPeople } from './meeting.ts';
+import { having, isServerScheduled, Meeting, mapPeople, unanswered } from './meeting.ts';
 import { digestOf, type MeetingChange, type SchedulingContext, type TaskPayload, taskOf } from './message.ts';
 import { type Dispatch, dispatchesOf } from './plan.ts';
 import { receive } from './receive.ts';
 import { leftOutOf, withAnswersOf, withSingleAnswers } from './revise.ts';
 import { askRoomAgain } from './room-requests.ts';
 import { attendingAddress, copyOf, historyOf, isOwnAddress, putOf, untilWritten, write } from './stored.ts';
+import { newProperty, withAdded } from '../../mail/calendar/edit.ts';
 import { textOf } from '../../mail/calendar/content-lines.ts';
 import type { Phrases } from '../../base/notice-language.ts';
 
@@ -138,7 +139,10 @@ async function deliverTo(
   const known = (formerOwner && (await colleagueAt(run, address, formerOwner))) ?? (await colleagueAt(run, address));
   // An answer changes only the guest's own line, so it also goes straight to an organiser in another domain.
   const colleague = known ?? (direct.method === 'REPLY' ? await localAccountAt(context, address) : null);
-  if (colleague === null || isForward) return { address, status: 'mailed', mail: 'message' };
+  if (colleague === null || isForward) {
+    const isRejected = !change.sendsNoMail && notices.includes(direct) && (await checks.rejects(address));
+    return { address, status: isRejected ? 'rejected' : 'mailed', mail: 'message' };
+  }
   if (colleague.accountId === account.accountId) return { address, status: 'delivered', mail: 'none' };
 
   // A person who stays under another of their addresses is not uninvited.
@@ -180,6 +184,28 @@ async function deliverTo(
 
   const status = received.isAuthorised ? 'delivered' : 'notAuthorised';
   return { address, status, mail: received.isRoom ? 'none' : 'notification' };
+}
+
+/** The members who are not listed as guests follow a group's mail. They cannot if there is none, or if it has a new organiser. */
+async function deliverToUnlisted(run: Run, change: MeetingChange, dispatch: Dispatch): Promise<void> {
+  const { context, account, id } = run;
+  const { direct, notices, recipients } = dispatch;
+  const followsMail = !change.sendsNoMail && change.formerOrganiser === undefined;
+  if (change.role !== 'organiser' || notices.length === 0 || followsMail) return;
+
+  const last = Meeting.of(change.after ?? change.before);
+  const others = [...last.attendees.keys(), ...leftOutOf(last)];
+  const members = await unlistedMembersOf(context, account, change.uid, recipients, others);
+  const named = { ...dispatch, recipients: [...members.keys(), ...new Set(members.values())] };
+  const checks = new MailChecks(context, { id, account, change, dispatch: named, isArchived: true });
+
+  await mapBounded([...members], queriesAtOnceMax, ([address, group]) => {
+    const line = newProperty('ATTENDEE', `mailto:${address}`, { PARTSTAT: unanswered, RSVP: 'TRUE' });
+    const text = Meeting.of(direct.text)
+      .map((part) => withAdded(part, line))
+      .asMessage(direct.method, change.messageStampMs!);
+    return deliverTo(run, change, { ...dispatch, direct: { ...direct, text } }, checks, { address, group });
+  });
 }
 
 function withStatuses(meeting: Meeting, { role, sendsNoMail }: MeetingChange, outcomes: readonly Outcome[]): Meeting {
@@ -232,6 +258,7 @@ async function deliver(run: Run, stored: MeetingChange): Promise<void> {
       const isMailedByGroup = mailingGroupOf(outcome.address) !== undefined;
       outcomes.push(isMailedByGroup && outcome.status === 'delivered' ? { ...outcome, mail: 'none' } : outcome);
     }
+    await deliverToUnlisted(run, change, dispatch).catch((error: unknown) => void failures.push(error));
   }
   if (failures.length > 0) throw failures[0];
 

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { answerInvitation } from '../../../../actors/delivery/scheduling/answer.ts';
+import { handOverMeetings } from '../../../../actors/delivery/scheduling/hand-over.ts';
 import { Meeting } from '../../../../actors/delivery/scheduling/meeting.ts';
 import { receive } from '../../../../actors/delivery/scheduling/receive.ts';
 import { runTasks } from '../../../../actors/delivery/scheduling/run-tasks.ts';
@@ -221,6 +222,7 @@ void test('a rule stops the event with its message, and the release from the qua
   await run(`quarantine release ${(held.messages ?? held)[0].id}`);
   await received(cy);
   assert.match(await textOf(cy), /The merger/);
+  assert.deepEqual((await textOf(ann)).match(/(?<=STATUS=)[\d.]+/g), ['5.3', '1.2']);
 });
 
 void test('the archive gets a change that is saved without notice', async () => {
@@ -230,4 +232,37 @@ void test('the archive gets a change that is saved without notice', async () => 
   await save(ann, [[hour('04T12'), invite(ann, bob)]], { sendsNoMail: true });
   await received(vault);
   assert.deepEqual([await agenda(bob), await mailCount(bob), await mailCount(vault)], [['04T12 NEEDS-ACTION'], 1, 2]);
+});
+
+void test('an outside guest whose invitation a rule rejects is marked', async () => {
+  const ann = await person();
+  await run(`rule add secret --from ${ann.address} --text Eagle --reject No`);
+  await save(ann, [[hour('04T10'), 'SUMMARY:Eagle', people(ann.address, 'pat@eagle.example')]]);
+  assert.match(await textOf(ann), /SCHEDULE-STATUS=5.3/);
+});
+
+void test('staff who have not answered follow a change without notice and a hand-over, unless they were removed', async () => {
+  await run('domain add firm.example');
+  const staff: Account[] = [];
+  for (const name of ['leaver', 'next', 'silent', 'removed']) {
+    await run(`account add ${name}@firm.example`);
+    staff.push((await accountAt(context, `${name}@firm.example`))!);
+  }
+  const [leaver, next, silent, removed] = staff as [Account, Account, Account, Account];
+  await run('group create all@firm.example @firm.example');
+  await save(leaver, [[hour('04T10'), people(leaver.address, 'all@firm.example', removed.address)]]);
+  for (const each of staff) await received(each);
+  await save(leaver, [[hour('04T10'), people(leaver.address, 'all@firm.example')]]);
+
+  await edit(leaver, (text) => text.replace('T100000', 'T130000'), { sendsNoMail: true });
+  assert.deepEqual([(await received(silent)).length, await agenda(silent)], [1, ['04T13 NEEDS-ACTION']]);
+
+  await handOverMeetings(context, { from: leaver, to: next });
+  await edit(next, (text) => text.replace('T130000', 'T150000'));
+  for (const each of staff) await received(each);
+  await reply(silent, 'ACCEPTED');
+  assert.deepEqual([await agenda(next, silent), await agenda(removed)], [['04T15 ACCEPTED'], ['04T10 CANCELLED']]);
+
+  await removeItem(context, { ...(await placeOf(next)), sendsNoMail: true });
+  assert.deepEqual(await agenda(silent), ['04T15 CANCELLED']);
 });
