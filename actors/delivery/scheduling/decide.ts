@@ -27,10 +27,11 @@ import {
   hasMoved,
   having,
   isServerScheduled,
-  Meeting,
   mapPeople,
+  Meeting,
   sequenceOf,
   unanswered,
+  withLine,
   withoutParameters,
   withoutRecords,
   withSequence,
@@ -303,6 +304,15 @@ async function asGuest(
   return reviseAsGuest(stored, current, { own, mayBeUpdate, answersOverrides, nowMs: context.clock.nowMs() });
 }
 
+/** A mail client files an invitation when its user answers, also one that has arrived after its cancellation. */
+async function unlessCancelled(context: SchedulingContext, account: AccountFacts, sent: Meeting): Promise<Meeting> {
+  const { versions } = (await historyOf(context, account.mailboxId, sent.uid, sent.organiser)).value;
+  const cancel = versions.find(
+    ({ key, isCancelled, sequence }) => key === null && isCancelled && sequence > sent.sequence,
+  );
+  return cancel ? sent.map((part) => withSequence(withLine(part, 'STATUS', 'CANCELLED'), cancel.sequence)) : sent;
+}
+
 /** Returns the title of a coming event that gains unanswered guests. */
 function titleIfUninvited(context: SchedulingContext, { item, read }: Save): Pick<Consequences, 'uninvitedTitle'> {
   const [part] = read.component.components.filter((each) => firstOf(each, 'ATTENDEE'));
@@ -386,7 +396,8 @@ export async function decideSave(context: SchedulingContext, target: Target, sav
   } else if (isAnswer) {
     // Thunderbird answers from the message before it has synced, under a name of its own. The copy takes that name.
     meeting = withOwnAnswers(stored, sent, role.sender);
-  } else if (!stored.isEmpty) ({ meeting, added: forwardedTo } = await asGuest(context, target, versions, role.sender));
+  } else if (stored.isEmpty) meeting = await unlessCancelled(context, account, sent);
+  else ({ meeting, added: forwardedTo } = await asGuest(context, target, versions, role.sender));
 
   const forced = [sent.organiserLine!, ...sent.attendees.values()]
     .filter(({ parameters }) => parameters.has('SCHEDULE-FORCE-SEND'))

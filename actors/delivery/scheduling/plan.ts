@@ -135,16 +135,15 @@ function dispatchFor(change: MeetingChange, before: Meeting, after: Meeting, rec
   if (lost.includes(null)) return { ...base, direct, notices: [...separately(change, 'CANCEL', old, cancels), direct] };
 
   const changed = keys.filter((key) => view.at(key) && differsAt(old, view, key));
-  if (changed.some((key) => key === null || old.excluded.has(key))) {
-    // A new version of the series does not reset a changed occurrence in all programs.
-    const reset = changed
-      .filter((key) => old.parts.has(key) && !view.parts.has(key) && !isRegular(old, key))
-      .map((key) => view.at(key)!);
-    return { ...base, direct, notices: [direct, ...separately(change, 'REQUEST', view, reset)] };
-  }
+  // A new version of the series does not reset a changed occurrence in all programs.
+  const reset = changed
+    .filter((key) => old.parts.has(key) && !view.parts.has(key) && !isRegular(old, key))
+    .map((key) => view.at(key)!);
+  const whole = (): ItipMessage[] => [direct, ...separately(change, 'REQUEST', view, reset)];
+  if (changed.some((key) => key === null || old.excluded.has(key))) return { ...base, direct, notices: whole() };
 
   const updates = isForced
-    ? [direct]
+    ? whole()
     : separately(
         change,
         'REQUEST',
@@ -203,7 +202,8 @@ function* fromAttendee(change: MeetingChange, stored: Meeting, saved: Meeting): 
   const isMailed = isServerScheduled(meeting.organiserLine);
   // An organiser on this server still gets the answers that a client has mailed, because only the copy has all of them.
   if (!isMailed && !/^CLIENT$/i.test(parameterOf(meeting.organiserLine, 'SCHEDULE-AGENT'))) return;
-  if (isMailed && forwardedTo.length > 0 && !viewOf(after, forwardedTo[0]!).isEmpty) yield forwardOf(change, after, forwardedTo);
+  if (isMailed && forwardedTo.length > 0 && !viewOf(after, forwardedTo[0]!).isEmpty)
+    yield forwardOf(change, after, forwardedTo);
 
   const isForced = change.forced?.includes(meeting.organiser) === true;
   const replies = new Map<Key, Component>();

@@ -193,11 +193,17 @@ export function withOwnAnswers(stored: Meeting, sent: Meeting, own: string): Mee
   const parts = new Map(stored.parts);
   for (const [key, part] of stored.align(sent)) {
     const old = stored.at(key);
-    if (old === undefined || (key !== null && stored.timeOf(old) !== sent.timeOf(part))) continue;
+    if (old === undefined) continue;
+
+    if (key !== null && stored.timeOf(old) !== sent.timeOf(part)) {
+      // The client can have the message before the calendar has.
+      if (sequenceOf(part) > sequenceOf(old)) parts.set(key, part);
+      continue;
+    }
 
     parts.set(key, withAnswer(part.components.length > 0 ? withPersonal(old, part) : old, own, answerIn(part, own)));
   }
-  return stored.withParts(parts.values());
+  return stored.withParts(parts.values(), sent);
 }
 
 /** True if a version differs from the stored one in its times, and is not a later one of the organiser. */

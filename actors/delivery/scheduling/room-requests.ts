@@ -17,7 +17,16 @@ import {
   type User,
 } from '../../user-data/collection-access/people.ts';
 import { collectionsOf, type Item, type Task } from '../../user-data/collections/protocol.ts';
-import { answerIn, attendeeOf, having, Meeting, mapPeople, unanswered, withAnswer } from './meeting.ts';
+import {
+  answerIn,
+  attendeeOf,
+  having,
+  mapPeople,
+  Meeting,
+  unanswered,
+  withAnswer,
+  withServerAgent,
+} from './meeting.ts';
 import type { MeetingChange, SchedulingContext } from './message.ts';
 import { asBooking, collisions, rangeOf } from './rooms.ts';
 import { copyOf, putOf, tasksFor, untilWritten, write } from './stored.ts';
@@ -121,8 +130,8 @@ export async function askRoomAgain(
       uid,
       role: 'organiser',
       sender: change.sender,
-      before: meeting.text,
-      after: next.text,
+      before: withServerAgent(meeting).text,
+      after: withServerAgent(next).text,
       forced: [room],
       ...(change.sentBy !== undefined && { sentBy: change.sentBy }),
     });

@@ -1,6 +1,7 @@
 /** Accounts on this server stay in step although the mail between them comes late, or crosses an answer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Method } from '../../../../actors/delivery/scheduling/message.ts';
 import { receive } from '../../../../actors/delivery/scheduling/receive.ts';
 import { runTasks } from '../../../../actors/delivery/scheduling/run-tasks.ts';
 import { accountAt } from '../../../../actors/user-data/collection-access/people.ts';
@@ -11,6 +12,7 @@ import {
   invite,
   itemOf,
   mailCount,
+  newRoom,
   person,
   reply,
   run,
@@ -22,8 +24,8 @@ import { calendar, daily, guest, hour, type Lines, people, time } from './meetin
 const byClient = (lines: readonly string[]): string[] =>
   lines.map((line) => line.replace(':mailto', ';SCHEDULE-AGENT=CLIENT:mailto'));
 
-async function mailTo(to: Account, from: Account, id: string, event: Lines): Promise<void> {
-  const message = { method: 'REQUEST', sender: from.address, text: calendar('m', event) } as const;
+async function mailTo(to: Account, from: Account, id: string, event: Lines, method: Method = 'REQUEST'): Promise<void> {
+  const message = { method, sender: from.address, text: calendar('m', event) } as const;
   await receive(context, to, { id, message, isDirect: false, mayCreate: true, isQuiet: false });
   await runTasks(context, to.mailboxId);
 }
@@ -85,4 +87,19 @@ void test('a client that has read the meeting can remove the last member of a gr
   await save(ann, [event]);
   await save(ann, [event], { ifEtag: (await itemOf(ann))!.etag });
   assert.deepEqual(await agenda(bob), ['04T10 CANCELLED']);
+});
+
+void test('a client that files an invitation after its cancellation gets a cancelled meeting', async () => {
+  const [ann, bob] = await trio();
+  await mailTo(bob, ann, 'off', [hour('04T10'), 'SEQUENCE:1', invite(ann, bob)], 'CANCEL');
+  await save(bob, [[hour('04T10'), people(ann.address), guest(bob.address, 'ACCEPTED')]]);
+  assert.deepEqual(await agenda(bob), ['04T10 CANCELLED']);
+});
+
+void test('a room that has become free is asked again for a meeting that a client has mailed', async () => {
+  const [ann, room] = [await person(), await newRoom()];
+  await save(ann, [[hour('04T10'), invite(ann, room)]], { uid: 'first' });
+  await save(ann, [[hour('04T10'), byClient([...people(ann.address), guest(room.address, 'DECLINED')])]]);
+  await save(ann, [[hour('04T15'), invite(ann, room)]], { uid: 'first' });
+  assert.deepEqual(await agenda(ann, room), ['04T10 ACCEPTED']);
 });

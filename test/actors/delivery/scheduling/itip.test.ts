@@ -7,7 +7,7 @@ import { withDeletedDates } from '../../../../actors/delivery/scheduling/guest-c
 import { Meeting } from '../../../../actors/delivery/scheduling/meeting.ts';
 import type { ItipMessage, Method } from '../../../../actors/delivery/scheduling/message.ts';
 import { dispatchesOf } from '../../../../actors/delivery/scheduling/plan.ts';
-import { reviseAsOrganiser } from '../../../../actors/delivery/scheduling/revise.ts';
+import { reviseAsOrganiser, withOwnAnswers } from '../../../../actors/delivery/scheduling/revise.ts';
 import { agendaOf, alarm, calendar, daily, guest, hour, type Lines, people, time } from './meetings.ts';
 
 const ann = 'ann@a.example';
@@ -259,4 +259,17 @@ void test('a new answer for the series declines the deleted dates again', () => 
     '05T10 DECLINED',
     '06T10 ACCEPTED',
   ]);
+});
+
+void test("a client's answer to a moved occurrence counts before the calendar has the move", () => {
+  const sent = Meeting.of(calendar('m', [second, hour('05T15'), 'SEQUENCE:1', people(ann), guest(bob, 'ACCEPTED')]));
+  const { text } = withOwnAnswers(Meeting.of(calendar('m', series)), sent, bob);
+  assert.deepEqual(agendaOf(text, bob), ['04T10 NEEDS-ACTION', '05T15 ACCEPTED', '06T10 NEEDS-ACTION']);
+});
+
+void test('a forced invitation resets a changed occurrence by a message of its own', () => {
+  const versions = { before: calendar('m', series, [second, hour('05T15'), both]), after: calendar('m', series) };
+  const [first] = dispatchesOf({ uid: 'm', role: 'organiser', sender: ann, stampMs: 0, forced: [bob], ...versions });
+  const kinds = first!.notices.map(({ text }) => (text.includes('RECURRENCE-ID') ? 'occurrence' : 'series'));
+  assert.deepEqual(kinds, ['series', 'occurrence']);
 });
