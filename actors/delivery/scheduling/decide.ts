@@ -379,7 +379,7 @@ export async function decideSave(context: SchedulingContext, target: Target, sav
   const isAnswer = twin?.meeting.organiser === sent.organiser && role.role === 'attendee' && item === null;
   // Within one calendar, the actor refuses the UID.
   if (twin && !isAnswer && twin.collection.name !== target.collection.name) throw meetingExists();
-  if (isAnswer && (await save.mayRead(twin))) stored = twin.meeting;
+  if (isAnswer && (await save.mayRead(twin))) stored = withServerAgent(twin.meeting);
   if (!wasOrganiser) await requireSameTimes(context, { account, stored, sent });
   if (!wasOrganiser && (stored.organiser !== sent.organiser || stored.uid !== sent.uid)) stored = Meeting.of(null);
 

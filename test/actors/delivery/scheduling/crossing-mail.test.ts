@@ -103,3 +103,11 @@ void test('a room that has become free is asked again for a meeting that a clien
   await save(ann, [[hour('04T15'), invite(ann, room)]], { uid: 'first' });
   assert.deepEqual(await agenda(ann, room), ['04T10 ACCEPTED']);
 });
+
+void test("the server mails an answer from the message although another client has mailed the guest's last one", async () => {
+  const [ann, bob] = await trio();
+  await save(ann, [[hour('04T10'), invite(ann, bob)]]);
+  await save(bob, [[hour('04T10'), byClient(people(ann.address)), guest(bob.address, 'TENTATIVE')]]);
+  await save(bob, [[hour('04T10'), people(ann.address), guest(bob.address, 'ACCEPTED')]], { name: 'own.ics' });
+  assert.equal(await mailCount(ann), 1);
+});
