@@ -122,6 +122,9 @@ function edited(calendar: Component, change: Change, client: Client | undefined)
   const next = structuredClone(calendar);
   const isOnDate = !['end', 'split'].includes(change.kind);
   applyChange(next, change, client?.isAndroid === true);
+  // Outlook and outside services keep a reset date as an exception, and mail it with each later change.
+  const keepsExceptions = client === undefined || client.countsUploads;
+  if (change.kind === 'resetDate' && keepsExceptions && partAt(calendar, change.key)) partsFor(next, change.key);
   if (change.kind === 'move' && !client?.isAndroid) partsFor(next, change.key).forEach(resetAnswers);
   if (change.kind === 'write' || change.kind === 'putAgain') return next;
 
