@@ -11,7 +11,7 @@ import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import { inHand } from '../../../runtime/base/work-in-hand.ts';
 import { isFeatureOn } from '../../../runtime/node/feature-check.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
-import { addresses } from '../../directory/address/protocol.ts';
+import { addresses, isParked } from '../../directory/address/protocol.ts';
 import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, domainOfAddress, isHostable, parseSender } from '../../mail/address.ts';
 import { tlsRequestOf } from '../../mail/tls-request.ts';
@@ -133,7 +133,8 @@ async function deliverTo(
   { address, group }: Addressee,
 ): Promise<Outcome> {
   const { context, account, id, caused } = run;
-  if (await hasNewOwner(run, change, address)) return { address, status: 'failed', mail: 'none' };
+  const isRemoved = isParked(address) && (await accountAt(context, address)) === null;
+  if (isRemoved || (await hasNewOwner(run, change, address))) return { address, status: 'failed', mail: 'none' };
 
   const { formerOwner } = change;
   const known = (formerOwner && (await colleagueAt(run, address, formerOwner))) ?? (await colleagueAt(run, address));

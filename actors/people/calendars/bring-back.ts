@@ -117,7 +117,7 @@ export async function bringBack(
 
   const meetings = former.type === 'calendar' ? await import('./meetings.ts') : null;
   const checkRoom = (await meetings?.roomCheckOf(context, mailboxId)) ?? null;
-  const recoverer = await meetings?.recovererOf(context, mailboxId, isDryRun);
+  const recoverer = await meetings?.recovererOf(target);
   const moved = former.type === 'calendar' ? new (await import('./moved-since.ts')).MovedAddresses(target) : null;
   await mapBounded(missing, checkRoom === null ? itemsAtOnceMax : 1, async (stored) => {
     try {

@@ -4,7 +4,7 @@ import { formatSize } from '../../../runtime/base/sizes.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { type MeetingChange, withoutMail } from '../../delivery/scheduling/message.ts';
 import { birthdayCalendar, collectionsOf, feedLimits, type Task } from '../../user-data/collections/protocol.ts';
-import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { mailboxes, type Removal } from '../../user-data/mailbox/protocol.ts';
 import { ask, query } from '../../operations/calls/directory.ts';
 import { type AddressMove, type Holding, keptById, runIfOn } from '../life-cycle/holding.ts';
 import { parkedAddress } from '../life-cycle/references.ts';
@@ -72,6 +72,9 @@ export const meetingsHolding: Holding = {
           `It ${label}. Their rooms stay booked. Before a removal, "ringpost account offboard" can hand them over or cancel them.`,
       ),
   },
+  revived: runIfOn('0.3.0', async (context, removal: Removal) =>
+    (await import('./meetings.ts')).catchUpMeetings(context, removal),
+  ),
   back: always(returns('Guests are invited again only if the deletion of a meeting has cancelled it.')),
 };
 

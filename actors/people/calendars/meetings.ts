@@ -1,17 +1,21 @@
-/** The steps of account commands that need the scheduling code: a leaver's meetings, and the bookings of a room. */
+/** The steps of account commands that need the scheduling code: the meetings of an account that leaves or returns, and the bookings of a room. */
+import { errorData } from '../../../runtime/base/errors.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { comingMeetings, type HandedOver, handOverMeetings, isComing } from '../../delivery/scheduling/hand-over.ts';
 import { Meeting } from '../../delivery/scheduling/meeting.ts';
 import type { SchedulingContext } from '../../delivery/scheduling/message.ts';
 import { requireFreeRoom } from '../../delivery/scheduling/rooms.ts';
 import { accounts } from '../../directory/account/protocol.ts';
-import { accountOfMailbox, roomOf } from '../../user-data/collection-access/people.ts';
+import { isInbox } from '../../user-data/collection-access/home.ts';
+import { accountOfMailbox, queriesAtOnceMax, roomOf } from '../../user-data/collection-access/people.ts';
+import type { Removal } from '../../user-data/mailbox/protocol.ts';
 import { accountOf, query } from '../../operations/calls/directory.ts';
 import type { Lockdown } from '../life-cycle/ending.ts';
 import type { Account } from '../life-cycle/holding.ts';
-import { itemPages } from './bring-back.ts';
+import { itemPages, type Target } from './bring-back.ts';
 import { MeetingRecoverer } from './recover-meetings.ts';
-import type { RecoveryContext } from '../../operations/calls/collections.ts';
+import { collectionsIn, type RecoveryContext } from '../../operations/calls/collections.ts';
 import type { PeopleContext } from '../context.ts';
 
 const addressesShownMax = 50;
@@ -83,12 +87,36 @@ export async function countBookings(context: PeopleContext, mailboxId: string): 
 }
 
 /** Null for a room, whose bookings are only checked. */
-export async function recovererOf(context: RecoveryContext, mailboxId: string, isDryRun: boolean) {
+export async function recovererOf({ context, mailboxId, isDryRun, formerAccountId }: Target) {
   const scheduling = schedulingOf(context);
   const account = await accountOfMailbox(scheduling, mailboxId);
   return account === null || (await roomOf(scheduling, account))
     ? null
-    : new MeetingRecoverer(scheduling, account, isDryRun);
+    : new MeetingRecoverer(scheduling, account, isDryRun, formerAccountId);
+}
+
+/** Applies what colleagues have changed or cancelled while the account was removed. Returns a line if a calendar refuses. */
+export async function catchUpMeetings(context: PeopleContext, { mailboxId, removedMs }: Removal): Promise<string[]> {
+  const scheduling = schedulingOf(context);
+  const account = await accountOfMailbox(scheduling, mailboxId);
+  if (account === null) return [];
+
+  const recoverer = new MeetingRecoverer(scheduling, account, false);
+  let refusedCount = 0;
+  const count = (error: unknown): void => {
+    const { transient, code } = errorData(error);
+    if (transient || code === 'internal') throw error;
+    refusedCount++;
+  };
+  for (const collection of await collectionsIn(context, mailboxId)) {
+    if (collection.type !== 'calendar' || isInbox(collection)) continue;
+
+    for await (const items of itemPages(context, mailboxId, collection, removedMs)) {
+      const meetings = items.filter(({ text }) => /^ORGANIZER[;:]/im.test(text));
+      await mapBounded(meetings, queriesAtOnceMax, ({ facts }) => recoverer.catchUp(facts.uid).catch(count));
+    }
+  }
+  return refusedCount === 0 ? [] : [`Meetings: the latest changes of ${formatPlural(refusedCount, 'meeting')}`];
 }
 
 /** For a room, returns a function that refuses an event whose time is taken, and gives the condition for its write. */

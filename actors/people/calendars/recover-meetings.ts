@@ -4,17 +4,8 @@
  * The organiser's removal has cancelled it, so the guests and rooms are invited again. A guest's removal has declined it, so the answer
  * is sent again. A meeting that vanished without a message, such as with its calendar, returns without one, and only books its rooms.
  */
-import { mapBounded } from '../../../runtime/base/map-bounded.ts';
-import { lastStampOf } from '../../delivery/scheduling/apply.ts';
 import { isComing } from '../../delivery/scheduling/hand-over.ts';
-import {
-  answerIn,
-  isCancelled,
-  Meeting,
-  withLine,
-  withSequence,
-  withServerAgent,
-} from '../../delivery/scheduling/meeting.ts';
+import { answerIn, Meeting, withSequence, withServerAgent } from '../../delivery/scheduling/meeting.ts';
 import type { SchedulingContext } from '../../delivery/scheduling/message.ts';
 import { reviseAsOrganiser } from '../../delivery/scheduling/revise.ts';
 import { startTasks } from '../../delivery/scheduling/run-tasks.ts';
@@ -29,10 +20,10 @@ import {
   write,
 } from '../../delivery/scheduling/stored.ts';
 import type { AccountFacts } from '../../directory/account/protocol.ts';
-import { accountAt, areColleagues, queriesAtOnceMax } from '../../user-data/collection-access/people.ts';
 import type { Task } from '../../user-data/collections/protocol.ts';
 import { RoomBooker } from './book-rooms.ts';
 import type { FormerItem } from './bring-back.ts';
+import { asCancelled, MissedChanges } from './missed-changes.ts';
 
 /** Stores an item, with the tasks in the same turn. */
 type Add = (item: FormerItem, tasks: readonly Task[]) => Promise<void>;
@@ -47,20 +38,20 @@ export interface MeetingRecovery {
   readonly lacksRoom?: boolean;
 }
 
-const asCancelled = (meeting: Meeting): Meeting => meeting.map((part) => withLine(part, 'STATUS', 'CANCELLED'));
-
 /** Recovers into the account of a person. Use it for one request. */
 export class MeetingRecoverer {
   readonly #context: SchedulingContext;
   readonly #account: AccountFacts;
   readonly #isDryRun: boolean;
   readonly #booker: RoomBooker;
+  readonly #missed: MissedChanges;
 
-  constructor(context: SchedulingContext, account: AccountFacts, isDryRun: boolean) {
+  constructor(context: SchedulingContext, account: AccountFacts, isDryRun: boolean, formerAccountId?: string) {
     this.#context = context;
     this.#account = account;
     this.#isDryRun = isDryRun;
     this.#booker = new RoomBooker(context, account);
+    this.#missed = new MissedChanges(context, account, this.#booker, formerAccountId);
   }
 
   /** Takes any item of a calendar. */
@@ -77,9 +68,28 @@ export class MeetingRecoverer {
     const role = isComing(this.#context, stored) ? await roleIn(this.#context, this.#account, stored) : null;
     if (role?.role === 'organiser') return await this.#asOrganiser(stored, item.wasDeletedAlone === true, store);
 
-    if (role === null) await store(stored);
-    else await this.#asGuest(stored, role.sender, store);
+    // A meeting that has ended since may have been moved to a later time.
+    const wasComing = (item.facts.span?.endMs ?? Infinity) >= (item.asOfMs ?? this.#context.clock.nowMs());
+    if (stored.organiser === '' || (role === null && !wasComing)) await store(stored);
+    else if (!this.#isDryRun) await this.#asGuest(stored, role?.sender, store);
     return {};
+  }
+
+  /** Brings a copy up to date that has stayed in the calendar of a removed account. */
+  async catchUp(uid: string): Promise<void> {
+    const context = this.#context;
+    const owner = this.#account.mailboxId;
+    const behind = await untilWritten(context, `${owner} ${uid}`, async () => {
+      const copy = await copyOf(context, owner, uid);
+      if (copy === undefined) return null;
+      if (!(await this.#missed.isCancelled(copy.meeting))) return copy.meeting;
+
+      const cancelled = asCancelled(copy.meeting);
+      if (cancelled.text !== copy.meeting.text)
+        await write(context, owner, { changes: [putOf(copy, cancelled, false)] });
+      return null;
+    });
+    if (behind !== null) await this.#missed.fetch(behind);
   }
 
   async #asOrganiser(stored: Meeting, wasDeletedAlone: boolean, store: Store): Promise<MeetingRecovery> {
@@ -104,25 +114,13 @@ export class MeetingRecoverer {
     }
 
     // An offboarding has cancelled it after the backup.
-    if (await this.#isCancelledForGuests(stored)) {
+    if (await this.#missed.isCancelledForGuests(stored)) {
       await store(asCancelled(stored));
       return {};
     }
 
     await store(await this.#booker.withoutLostRooms(stored));
     return { lacksRoom: await this.#bookRooms(stored) };
-  }
-
-  async #isCancelledForGuests(stored: Meeting): Promise<boolean> {
-    const guests = (await this.#booker.attendantsOf(stored)).filter(({ room }) => room === null);
-    const copies = await mapBounded(guests, queriesAtOnceMax, ({ account }) =>
-      copyOf(this.#context, account.mailboxId, stored.uid),
-    );
-    const held = copies.flatMap((copy) => (copy?.meeting.organiser === stored.organiser ? copy.meeting : []));
-    return (
-      held.length > 0 &&
-      held.every(({ parts, sequence }) => sequence > stored.sequence && [...parts.values()].every(isCancelled))
-    );
   }
 
   /** Returns true if a room declines. */
@@ -152,32 +150,19 @@ export class MeetingRecoverer {
     return rooms.some(({ address }) => parts.some((part) => answerIn(part, address) === 'DECLINED'));
   }
 
-  async #asGuest(stored: Meeting, own: string, store: Store): Promise<void> {
+  /** @param own absent if the meeting has ended, or does not list the account */
+  async #asGuest(stored: Meeting, own: string | undefined, store: Store): Promise<void> {
     const context = this.#context;
     const { uid, organiser } = stored;
-    const { versions, removedSequence } = (await historyOf(context, this.#account.mailboxId, uid, organiser)).value;
-    const later = versions.filter(({ stampMs }) => stampMs > lastStampOf(stored));
-    if (later.some((each) => each.key === null && each.isCancelled)) return await store(asCancelled(stored));
+    if (await this.#missed.isCancelled(stored)) return await store(asCancelled(stored));
 
-    const next = await this.#booker.withoutLostRooms(stored);
-    const answer = { uid, role: 'attendee', sender: own, before: null, after: withServerAgent(next).text } as const;
-    await store(next, removedSequence === undefined ? [] : tasksFor(context, answer));
-    if (later.length > 0 && !this.#isDryRun) await this.#fetchChanges(stored, own);
-  }
-
-  /** Has a colleague's calendar repeat the meeting, whose changes found no copy to apply to. */
-  async #fetchChanges({ uid, organiser }: Meeting, own: string): Promise<void> {
-    const context = this.#context;
-    const colleague = await accountAt(context, organiser);
-    if (colleague === null || !(await areColleagues(context, this.#account, colleague))) return;
-
-    const current = (await copyOf(context, colleague.mailboxId, uid))?.meeting;
-    if (current?.organiser !== organiser) return;
-
-    const { text } = current;
-    const change = { uid, sender: organiser, before: text, after: text, forced: [own], sendsNoMail: true };
-    const tasks = tasksFor(context, { ...change, role: 'organiser' });
-    await write(context, colleague.mailboxId, { tasks });
-    await startTasks(context, colleague.mailboxId, tasks);
+    if (own === undefined) await store(stored);
+    else {
+      const { removedSequence } = (await historyOf(context, this.#account.mailboxId, uid, organiser)).value;
+      const next = await this.#booker.withoutLostRooms(stored);
+      const answer = { uid, role: 'attendee', sender: own, before: null, after: withServerAgent(next).text } as const;
+      await store(next, removedSequence === undefined ? [] : tasksFor(context, answer));
+    }
+    await this.#missed.fetch(stored);
   }
 }

@@ -75,6 +75,8 @@ export interface Holding {
    * the command lists the items that are not back.
    */
   readonly undelete?: UndeleteStep | 'report';
+  /** Runs at the end of an undelete, when the addresses deliver again. Returns a line for what is not restored. */
+  revived?(context: PeopleContext, removal: Removal): Promise<readonly string[]>;
   /** Copies its items from a removed mailbox into the account of the same owner, after the mail. Returns a line for each failure. */
   mergeMailbox?(
     context: PeopleContext,

@@ -11,6 +11,7 @@ import { seesAddress } from '../../operations/calls/scope.ts';
 import { clearAddressesOf, clearLeftover } from '../address/leftovers/repair.ts';
 import { addressTaken, leftOverAccount } from '../../operations/calls/codes.ts';
 import { ask, domainRemovals, query, requireDomain, targetOf } from '../../operations/calls/directory.ts';
+import { walkHoldings } from '../life-cycle/walk.ts';
 import { type Merged, mergeInto } from './merge.ts';
 import { findRemoved } from '../../operations/calls/removed-mailboxes.ts';
 import { reviveAccount } from './revive.ts';
@@ -96,6 +97,7 @@ export async function undeleteAccount(context: Leased, request: Request): Promis
     const view = await DomainView.of(context);
     const notRestored = target === null ? await reviveAccount(context, removal, saved, request.enable) : [];
     await ask(context, mailboxes.ref(mailboxId), { kind: 'addAddress', address: current });
+    notRestored.push(...(await walkHoldings(context, (holding) => holding.revived?.(context, removal))));
     await ask(context, mailboxes.ref(mailboxId), { kind: 'forgetRemoval' });
     return { address: current, isMerged: false, messages, remaining: 0, notRestored: view.masked(notRestored) };
   }

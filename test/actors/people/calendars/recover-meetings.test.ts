@@ -1,12 +1,14 @@
 /** What guests and rooms get when the server itself cancels, recovers or recalls a meeting. */
 // Tier: heavy
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { releaseRooms } from '../../../../actors/delivery/scheduling/hand-over.ts';
 import { receive } from '../../../../actors/delivery/scheduling/receive.ts';
 import { saveItem } from '../../../../actors/delivery/scheduling/save.ts';
 import { localCaller } from '../../../../actors/operations/calls/caller.ts';
 import { ann, bob } from '../../admin/recover/impact/slip.ts';
+import { backUpTo } from '../../admin/store/backup/back-up.ts';
 import { openCalendars, room } from './office.ts';
 import { calendar, calendarsOf, event, meeting, work } from './support.ts';
 
@@ -90,6 +92,39 @@ void test("a guest's recovered copy repeats its answer, and follows what has hap
   await office.run(`calendar undelete ${bob}`);
   assert.match(await textOf(bob), /STATUS:CANCELLED/);
 });
+
+for (const way of ['undelete', 'undelete --same-owner', 'restore', 'restore --same-owner'])
+  void test(`a removed guest gets no message, and after ${way} has what colleagues changed meanwhile`, async (t) => {
+    const { office, change, textOf } = await openCalendars(t);
+    const sam = 'sam@example.org';
+    const cy = 'cy@example.org';
+    const target = join(office.world.directory, 'target');
+    for (const address of [sam, cy]) await office.run(`account add ${address}`);
+    for (const uid of ['moved', 'cancelled', 'uninvited', 'same']) await change(ann, uid, () => meeting(uid, ann, sam));
+    await change(cy, 'handed', () => meeting('handed', cy, sam));
+    await backUpTo(office.world, target);
+    await office.pass(60_000);
+
+    await office.run(`account remove ${sam}`);
+    await change(ann, 'moved', move);
+    await change(ann, 'cancelled', () => null);
+    await change(ann, 'uninvited', (text) => text.replace(/former-\w+@example.org/, bob));
+    await office.run(`account offboard ${cy} --hand-to ${bob}`);
+    assert.match(await textOf(ann, 'moved'), /SCHEDULE-STATUS=5\.1.*former-/);
+    assert.deepEqual(await office.subjects(ann), []);
+
+    const [verb, ...flags] = way.split(' ');
+    if (flags.length > 0) await office.run(`account add ${sam}`);
+    const restore = ['mailbox', 'restore', sam, '--from', target, '--key-file', 'none'];
+    await office.run([...(verb === 'restore' ? restore : ['account', 'undelete', sam]), ...flags]);
+
+    assert.match(await textOf(sam, 'moved'), /T140000Z/);
+    assert.match(await textOf(ann, 'moved'), /SCHEDULE-STATUS=1\.2.*sam@/);
+    assert.match(await textOf(sam, 'handed'), /ORGANIZER.*bob@/);
+    for (const uid of ['cancelled', 'uninvited']) assert.match(await textOf(sam, uid), /STATUS:CANCELLED/, uid);
+    for (const uid of ['moved', 'same', 'handed']) assert.doesNotMatch(await textOf(sam, uid), /CANCELLED/, uid);
+    assert.deepEqual([(await office.subjects(ann)).length, (await office.subjects(sam)).length], [0, 5]);
+  });
 
 for (const [flags, expected] of [
   ['--cancel-meetings', /STATUS:CANCELLED/],
