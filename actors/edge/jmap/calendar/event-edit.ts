@@ -27,6 +27,7 @@ import {
   withoutOccurrence,
   withProperty,
 } from '../../../mail/calendar/edit.ts';
+import { isParked } from '../../../directory/address/protocol.ts';
 import { allTime, eachOccurrence, type Occurrence, occurrencesOf } from '../../../mail/calendar/occurrences.ts';
 import { membersOf, Series } from '../../../mail/calendar/series.ts';
 import { utcText } from '../../../mail/calendar/values.ts';
@@ -337,15 +338,18 @@ export function newEvent(
 }
 
 /** Has the invitation sent to the guests who lack it (RFC 6638 §7.2). An event without an organiser gets the owner as one. */
-export function inviteAgain(meeting: Meeting, editor: Editor): Meeting {
+export function inviteAgain(meeting: Meeting, editor: Editor, uninformed: readonly string[]): Meeting {
   const isOwn = editor.role?.role === 'organiser';
   if (!isOwn && meeting.organiser !== '') throw organiserOnly('guests');
 
   const lacking = new Set(
     [...meeting.parts.values()]
       .flatMap((part) => propertiesOf(part, 'ATTENDEE'))
-      .filter((line) => isUntold(meeting, line) || deliveryOf(line) === 'failed')
-      .map(addressOf),
+      .filter(
+        (line) => isUntold(meeting, line) || deliveryOf(line) === 'failed' || uninformed.includes(addressOf(line)),
+      )
+      .map(addressOf)
+      .filter((address) => !isParked(address)),
   );
   for (const address of ['', meeting.organiser]) lacking.delete(address);
   if (lacking.size === 0) return meeting;

@@ -9,6 +9,7 @@ import {
   withLine,
 } from '../../../delivery/scheduling/meeting.ts';
 import { isRoomLine } from '../../../delivery/scheduling/room-requests.ts';
+import { isParked } from '../../../directory/address/protocol.ts';
 import { parseSender } from '../../../mail/address.ts';
 import { isMarkedFree } from '../../../mail/calendar/busy.ts';
 import {
@@ -126,7 +127,7 @@ export function guestsIn(part: Component, organiser: string, areRooms: boolean):
       ...personIn(line),
       isOptional: /^OPT-/i.test(parameterOf(line, 'ROLE')),
       answer: shownAnswer(line),
-      isUnreachable: deliveryOf(line) === 'failed',
+      isUnreachable: deliveryOf(line) === 'failed' || (!areRooms && isParked(addressOf(line))),
       ...(deliveryOf(line) === 'held' && { isHeld: true }),
     }));
 }

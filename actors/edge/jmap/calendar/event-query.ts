@@ -5,6 +5,7 @@ import { pagesOf } from '../../../../runtime/base/pages.ts';
 import { addressOf, attendeeOf, isCancelled, Meeting } from '../../../delivery/scheduling/meeting.ts';
 import { takesProposals } from '../../../delivery/scheduling/propose.ts';
 import { isOwnAddress, roleIn } from '../../../delivery/scheduling/stored.ts';
+import { isParked } from '../../../directory/address/protocol.ts';
 import {
   type Component,
   parameterOf,
@@ -30,6 +31,7 @@ import { emptyCalendar, eventTimeOf, momentAt, timeText, viewerText, zoneName } 
 import { firstInOrder, type Found, matcherOf, SearchIndex } from './search-index.ts';
 import { keyIn, mapParts, occurrenceIn } from './series-edit.ts';
 import type { EventDetails, EventList, EventOccurrence } from './shapes.ts';
+import { uninformedColleagues } from './uninformed-colleagues.ts';
 
 const rangeDaysMax = 400;
 const occurrencesMax = 10_000;
@@ -196,13 +198,15 @@ export async function getEvent(context: CollectionContext, args: Arguments): Pro
   const organiser = meeting.organiser === '' ? null : personIn(meeting.organiserLine!);
   const { shown } = listed;
   const part = occurrence.component;
-  const guests = fields.guests.map((guest) =>
-    shown.mayEdit && isUntold(meeting, attendeeOf(part, guest.email)) ? { ...guest, isUntold: true } : guest,
-  );
+  const uninformed = shown.mayEdit ? await uninformedColleagues(context, handle.owner, meeting) : [];
+  const guests = fields.guests.map((guest) => {
+    const lacksInvitation = isUntold(meeting, attendeeOf(part, guest.email)) || uninformed.includes(guest.email);
+    return shown.mayEdit && lacksInvitation ? { ...guest, isUntold: true } : guest;
+  });
   const mayInvite =
     shown.mayEdit &&
     !shown.isCancelled &&
-    guests.some((guest) => guest.isUntold === true || guest.isUnreachable) &&
+    guests.some((guest) => (guest.isUntold === true || guest.isUnreachable) && !isParked(guest.email)) &&
     (organiser === null || (await isOwnAddress(context, handle.owner, organiser.email)));
   return {
     event: {

@@ -36,6 +36,7 @@ import { reverted } from './event-undo.ts';
 import { frequencies, weekdays } from './repetition.ts';
 import { occurrenceIn } from './series-edit.ts';
 import type { EventAction, EventChange, EventFields, EventRef, Told } from './shapes.ts';
+import { uninformedColleagues } from './uninformed-colleagues.ts';
 
 const text = z.string().max(calendarBytesMax).trim();
 const guests = z
@@ -356,7 +357,9 @@ async function invite(context: Writing, { ref }: Action<'invite'>): Promise<Even
   const stored = await read(context, await writableCalendar(context, ref.collectionId), ref.name);
   if (stored.etag === null) throw noSuchEvent();
 
-  await store(context, stored, inviteAgain(stored.meeting, await editorOf(context, stored.handle, stored.meeting)));
+  const { handle, meeting } = stored;
+  const uninformed = await uninformedColleagues(context, handle.owner, meeting);
+  await store(context, stored, inviteAgain(meeting, await editorOf(context, handle, meeting), uninformed));
   return changeOf(context, ref);
 }
 

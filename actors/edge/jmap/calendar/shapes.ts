@@ -44,11 +44,11 @@ export interface Guest extends Person {
   readonly isOptional?: boolean;
   /** Set by the server. */
   readonly answer?: Answer | 'none';
-  /** Set by the server, if the invitation could not be delivered. */
+  /** Set by the server, if the invitation could not be delivered, or the guest's account was removed. */
   readonly isUnreachable?: boolean;
   /** Set by the server, if the invitation waits for a review. */
   readonly isHeld?: boolean;
-  /** Set by `Event/get` for a user who may edit the event, if this server has sent the guest nothing, and has no answer. */
+  /** Set by `Event/get` for a user who may edit the event, if the guest has not got the event from this server, and needs it. */
   readonly isUntold?: boolean;
 }
 
