@@ -107,6 +107,7 @@ export const encryption: Pages = {
       'E-Mail-Programme brauchen OpenPGP und Ihren Schlüssel. Viele Smartphone-Apps können diese E-Mails nicht öffnen.',
       'Personen mit Zugriff auf Ihre Ordner können sie nicht lesen, und die Suche Ihrer Organisation (eDiscovery) kann sie nicht öffnen.',
       'Der Spamfilter lernt nicht mehr aus E-Mails, die Sie verschieben, und E-Mails brauchen ein Drittel mehr Platz.',
+      'Eine Einladung lässt sich erst beantworten, wenn Sie den Server ihren Termin lesen lassen.',
     ],
     readableTitle: 'Was lesbar bleibt',
     readable: [
@@ -164,6 +165,9 @@ export const encryption: Pages = {
     },
     unlock: 'Entsperren',
     findKey: 'Schlüssel suchen',
+    hasEvent:
+      'Um diesen Termin anzuzeigen, muss der Server ihn lesen. Ihr Kalender und Ihre Antworten sind nicht verschlüsselt.',
+    showEvent: 'Termin anzeigen',
     noKeyFound: 'Die Domain des Absenders veröffentlicht keinen gültigen Schlüssel. Bitten Sie den Absender um einen.',
   },
   pgpSettings: {

@@ -103,6 +103,7 @@ export const encryption: Pages = {
       'Los clientes de correo necesitan OpenPGP y tu clave. Muchas aplicaciones móviles no pueden abrir este correo.',
       'Quienes comparten tus carpetas no pueden leerlo, y la búsqueda de tu organización (eDiscovery) no puede abrirlo.',
       'El filtro de spam ya no aprende del correo que mueves, y el correo ocupa un tercio más.',
+      'Una invitación solo muestra sus botones de respuesta cuando dejas que el servidor lea su evento.',
     ],
     readableTitle: 'Lo que sigue siendo legible',
     readable: [
@@ -157,6 +158,8 @@ export const encryption: Pages = {
     },
     unlock: 'Desbloquear',
     findKey: 'Buscar clave',
+    hasEvent: 'Para mostrar este evento, el servidor debe leerlo. Tu calendario y tus respuestas no están cifrados.',
+    showEvent: 'Mostrar evento',
     noKeyFound: 'El dominio del remitente no publica ninguna clave válida. Pide una al remitente.',
   },
   pgpSettings: {

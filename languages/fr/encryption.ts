@@ -103,6 +103,7 @@ export const encryption: Pages = {
       'Les clients de messagerie ont besoin d’OpenPGP et de votre clé. Beaucoup d’applications mobiles ne peuvent pas ouvrir ces messages.',
       'Les personnes qui partagent vos dossiers ne peuvent pas les lire, et la recherche de votre organisation (eDiscovery) ne peut pas les ouvrir.',
       'L’antispam n’apprend plus des messages que vous déplacez, et les messages occupent un tiers d’espace en plus.',
+      'Une invitation n’affiche ses boutons de réponse que si vous laissez le serveur lire son événement.',
     ],
     readableTitle: 'Ce qui reste lisible',
     readable: [
@@ -159,6 +160,9 @@ export const encryption: Pages = {
     },
     unlock: 'Déverrouiller',
     findKey: 'Rechercher la clé',
+    hasEvent:
+      'Pour afficher cet événement, le serveur doit le lire. Votre agenda et vos réponses ne sont pas chiffrés.',
+    showEvent: 'Afficher l’événement',
     noKeyFound: 'Le domaine de l’expéditeur ne publie aucune clé valide. Demandez-en une à l’expéditeur.',
   },
   pgpSettings: {

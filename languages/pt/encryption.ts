@@ -104,6 +104,7 @@ export const encryption: Pages = {
       'Os clientes de e-mail precisam de OpenPGP e da sua chave. Muitos apps de celular não abrem esses e-mails.',
       'Quem compartilha suas pastas não pode lê-los, e a pesquisa da sua organização (eDiscovery) não pode abri-los.',
       'O filtro de spam deixa de aprender com os e-mails que você move, e os e-mails ocupam um terço a mais de espaço.',
+      'Um convite só mostra os botões de resposta depois que você deixa o servidor ler o evento.',
     ],
     readableTitle: 'O que continua legível',
     readable: [
@@ -158,6 +159,8 @@ export const encryption: Pages = {
     },
     unlock: 'Desbloquear',
     findKey: 'Procurar chave',
+    hasEvent: 'Para mostrar este evento, o servidor precisa lê-lo. Sua agenda e suas respostas não são criptografadas.',
+    showEvent: 'Mostrar evento',
     noKeyFound: 'O domínio do remetente não publica nenhuma chave válida. Peça uma ao remetente.',
   },
   pgpSettings: {

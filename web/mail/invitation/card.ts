@@ -82,8 +82,8 @@ function facts(event: CalendarEvent, method: string, message: Message): Componen
   const notes = [...(scope === 'all' ? [] : [text.scopes[scope]]), ...timeNotes(event)];
   // Some programs list all guests in a reply.
   const authors = attendees.filter(({ email }) => email.toLowerCase() === message.from?.[0]?.email.toLowerCase());
-  const replier =
-    method === 'REPLY' || method === 'COUNTER' ? (authors.length > 0 ? authors : attendees).find(statusOf) : undefined;
+  // The answer in a proposal is not for the time that the card shows.
+  const replier = method === 'REPLY' ? (authors.length > 0 ? authors : attendees).find(statusOf) : undefined;
   // The body can hide its text, so a text that it repeats is only folded.
   const passage = (icon: MailIconName, label: string, value: string, isFolded = false): ComponentChildren =>
     value &&

@@ -25,6 +25,7 @@ export const incomingWords = translated('pgpIncoming', {
     'Mail apps need OpenPGP and your key. Many phone apps cannot open this mail.',
     'People who share your folders cannot read it, and your organisation’s search (eDiscovery) cannot open it.',
     'The spam filter no longer learns from the mail that you move, and mail takes a third more space.',
+    'An invitation shows its answer buttons only after you let the server read its event.',
   ],
   readableTitle: 'What stays readable',
   readable: [

@@ -6,7 +6,8 @@ import { Button } from '../../common/button.ts';
 import { ErrorNotice, Loading } from '../../common/states.ts';
 import { toast } from '../../common/toast.ts';
 import { useLoad } from '../../common/use-load.ts';
-import type { Message } from '../../mail/data/objects.ts';
+import { memoryBlobs, upload } from '../../mail/data/jmap.ts';
+import type { BodyPart, Message } from '../../mail/data/objects.ts';
 import { fullDate } from '../../mail/format.ts';
 import { MailIcon, type MailIconName } from '../../mail/icons.ts';
 import { type BodyProps, MessageBody, Requests } from '../../mail/read/body.ts';
@@ -23,6 +24,9 @@ import { readingWords as words } from './words.ts';
 
 /** Anyone can send an old signed text again under a new date. */
 const signedApartMsMax = 3 * 24 * 60 * 60 * 1000;
+const calendarTypes = ['text/calendar', 'application/ics'];
+/** The server reads no larger part. */
+const calendarBytesMax = 1024 * 1024;
 const tones: Partial<Record<Verdict['state'], string>> = {
   invalid: 'bad',
   revoked: 'bad',
@@ -69,10 +73,27 @@ function problemNotice(problem: Problem, message: Message): VNode<any> {
   );
 }
 
+/** The server reads a calendar part for its card, so a decrypted one leaves the page only on the user's click. */
+function eventOffer({ accountId, view }: Message, onUploaded: (part: BodyPart) => void): ComponentChildren {
+  const part = view.files.find(({ type, size }) => calendarTypes.includes(type) && size <= calendarBytesMax);
+  if (part === undefined) return null;
+
+  const onClick = async (): Promise<void> => {
+    const { blobId } = await upload(accountId, memoryBlobs.get(part.blobId!)!);
+    onUploaded({ ...part, blobId });
+  };
+  return h(
+    'div',
+    { class: 'pgp-label' },
+    fact('neutral', 'calendar', words.hasEvent),
+    h(Button, { isSmall: true, onClick }, words.showEvent),
+  );
+}
+
 function SectionView(props: OpenedProps & { readonly section: Section; readonly all: readonly Section[] }): VNode<any> {
   const { message: outer, section, all } = props;
   const { envelope, verdict } = section;
-  const [message] = useState<Message>(() => ({
+  const [message, setMessage] = useState<Message>(() => ({
     ...outer,
     ...bodyOf(section.leaves),
     encryption: outer.encryption === 'endToEnd' ? 'endToEnd' : (envelope?.encryption ?? outer.encryption),
@@ -80,6 +101,7 @@ function SectionView(props: OpenedProps & { readonly section: Section; readonly 
     'header:Autocrypt:all': section === all[0] ? outer['header:Autocrypt:all'] : [],
   }));
   useLayoutEffect(() => () => releaseParts(message), []);
+  const showEvent = (calendar: BodyPart): void => setMessage({ ...message, view: { ...message.view, calendar } });
 
   const isEndToEnd = envelope?.encryption === 'endToEnd';
   const facts = [
@@ -93,6 +115,7 @@ function SectionView(props: OpenedProps & { readonly section: Section; readonly 
     { class: 'pgp-section' },
     h('div', { class: 'pgp-label' }, envelope || verdict ? facts : fact('warning', 'alert', words.unprotected)),
     outer.encryption !== 'endToEnd' && h(KeyOffer, { message, onChange: props.reopen }),
+    envelope && message.view.calendar === null && eventOffer(message, showEvent),
     h(MessageBody, { ...props, message }),
   );
 }

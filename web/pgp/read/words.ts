@@ -26,6 +26,8 @@ export const readingWords = translated('pgpReading', {
       'This encrypted message is not shown, because it was damaged or changed, or uses an unsupported method. Ask the sender to send it again.',
     tooComplex: 'This message has too many parts to open here. Download it, and open it in a mail client.',
   },
+  hasEvent: 'To show this event, the server must read it. Your calendar and your answers are not encrypted.',
+  showEvent: 'Show event',
   unlock: 'Unlock',
   findKey: 'Look up key',
   noKeyFound: 'The sender’s domain publishes no valid key. Ask the sender for one.',

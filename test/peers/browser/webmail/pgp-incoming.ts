@@ -1,12 +1,19 @@
 /** The card that turns on the encryption of incoming mail, with both ways to prove the key. */
+import { deepEqual, equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { AuthClient } from '../../../support/auth-client.ts';
 import { startGnuPg } from '../../../support/gnupg.ts';
+import { multipart, textPart } from '../support/mime.ts';
 import { checkView, type World } from './world.ts';
 
 const address = 'arrival@example.org';
 const passphrase = 'a long test passphrase';
+const event = [
+  ...['BEGIN:VCALENDAR', 'VERSION:2.0', 'METHOD:REQUEST', 'BEGIN:VEVENT', 'UID:sealed', 'DTSTAMP:20270101T000000Z'],
+  ...['DTSTART:20400301T100000Z', 'DTEND:20400301T110000Z', 'SUMMARY:Budget', 'ORGANIZER:mailto:sender@example.net'],
+  ...[`ATTENDEE;RSVP=TRUE:mailto:${address}`, 'END:VEVENT', 'END:VCALENDAR'],
+].join('\n');
 
 export async function run(t: TestContext, world: World): Promise<void> {
   const allow = (value: string) => world.node.admin('settings-set', { key: 'selfService.encryptIncoming', value });
@@ -51,11 +58,26 @@ export async function run(t: TestContext, world: World): Promise<void> {
   );
   await page.getByText('New mail is encrypted to this key').waitFor();
 
-  await deliver(`From: sender@example.net\nTo: ${address}\nSubject: Sealed\n\nThe text inside\n`);
+  const parts = [textPart('plain', 'The text inside'), `Content-Type: text/calendar; method=REQUEST\n\n${event}\n`];
+  await deliver(`From: sender@example.net\nTo: ${address}\nSubject: Sealed\n${multipart('alternative', parts)}`);
+  const disclosures: string[] = [];
+  page.on('request', (request) => {
+    if (/\/jmap\/upload\/|Invitation\//.test(request.url() + request.postData())) disclosures.push(request.url());
+  });
   await page.goto(new URL('/mail', page.url()).href);
   await page.getByText('Sealed').first().click();
   await button('Unlock').click();
   await enter('Passphrase', passphrase);
   await page.getByText('Encrypted by your mail server on arrival').waitFor();
   await checkView(tab, 'pgp-incoming-read');
+  deepEqual(disclosures, []);
+
+  await button('Show event').click();
+  await button('Yes').click();
+  await page.getByRole('button', { name: 'Yes', pressed: true }).waitFor();
+  await checkView(tab, 'pgp-incoming-invitation');
+  equal(disclosures.filter((url) => url.includes('/upload/')).length, 1);
+
+  await page.goto(new URL('/calendar/day/2040-03-01', page.url()).href);
+  await page.getByText('Budget').first().waitFor();
 }
