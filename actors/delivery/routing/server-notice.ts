@@ -98,16 +98,21 @@ export function composeNotice(
 }
 
 /** Stores a message from the server, unless the mailbox has no account or has got that fingerprint within a day. */
-export async function storeInInbox(
+export async function storeInInbox(...given: Parameters<typeof storeNotice>): Promise<void> {
+  await storeNotice(...given);
+}
+
+/** Like `storeInInbox`, and returns the id of the message that has the fingerprint. */
+export async function storeNotice(
   context: NoticeContext,
   mailboxId: string,
   fingerprint: string | null,
   textFor: (phrases: Phrases, to: string) => NoticeText,
-): Promise<void> {
+): Promise<string | null> {
   const { core, principal } = context;
   const mailbox = mailboxes.ref(mailboxId);
   const facts = await accountOfMailbox(context, mailboxId);
-  if (facts === null) return;
+  if (facts === null) return null;
 
   const phrases = await phrasesFor(core, facts);
   const text = { language: phrases.language, ...textFor(phrases, facts.address) };
@@ -116,5 +121,5 @@ export async function storeInInbox(
   // Without an address the mailbox expects no Sieve plan, as for a copy in Sent.
   const recipient = { mailboxId, address: '', prefix: new Uint8Array(0), folder: 'INBOX', fingerprint };
   const options = { principal, bodies: [{ hash: message.body.hash, bytes }] };
-  await core.ask(mailbox, { kind: 'deliver', message, recipient }, options);
+  return (await core.ask(mailbox, { kind: 'deliver', message, recipient }, options)).mailId;
 }

@@ -11,11 +11,17 @@ import { serialise } from '../../mail/calendar/edit.ts';
 import { isPrivate } from '../../mail/calendar/privacy.ts';
 import { hasHidden, sharedNameOf, storedHomeOf } from '../../user-data/collection-access/home.ts';
 import { accountAt, accountById, accountOfMailbox } from '../../user-data/collection-access/people.ts';
-import type { Grant, Task } from '../../user-data/collections/protocol.ts';
-import { type NoticeText, storeInInbox } from '../routing/server-notice.ts';
+import { collectionsOf, type Grant, type Task } from '../../user-data/collections/protocol.ts';
+import { type NoticeText, storeInInbox, storeNotice } from '../routing/server-notice.ts';
+import { lastStampOf } from './apply.ts';
 import { Meeting, withLine } from './meeting.ts';
 import { type AssistantNotice, digestOf, type ItipMessage, type SchedulingContext, taskOf } from './message.ts';
-import { type Copy, copyOf, isOwnAddress } from './stored.ts';
+import { type Copy, copyOf, isOwnAddress, write } from './stored.ts';
+
+export interface StoredNotice {
+  readonly mailboxId: string;
+  readonly mailId: string;
+}
 
 /** The notice comes from the server, so it must not lend its name to the description and links of an outside organiser. */
 const quotedNames = [
@@ -30,6 +36,27 @@ async function grantsFor(context: SchedulingContext, owner: AccountFacts, calend
   const { collections } = await storedHomeOf(context, owner);
   const calendar = collections.find(({ type, name }) => type === 'calendar' && name === calendarName);
   return calendar?.grants.filter(({ getsMail }) => getsMail) ?? [];
+}
+
+/** A colleague's change arrives before its mail has an id. Both have the same DTSTAMP. */
+export const directSourceOf = (sender: string, sent: Meeting): string =>
+  digestOf(sender, sent.uid, String(lastStampOf(sent)));
+
+/** Returns the memo that lists the notices about one message. */
+export async function noticesOf({ core, options }: SchedulingContext, owner: string, source: string) {
+  const memo = await core.query(collectionsOf(owner), { kind: 'memo', key: digestOf('notices', source) }, options);
+  return { ...memo, value: (memo.value ?? []) as readonly StoredNotice[] };
+}
+
+async function rememberNotice(
+  context: SchedulingContext,
+  owner: string,
+  source: string,
+  notice: StoredNotice,
+): Promise<void> {
+  const memo = await noticesOf(context, owner, source);
+  if (!memo.value.some(({ mailId }) => mailId === notice.mailId))
+    await write(context, owner, { memo: { ...memo, value: [...memo.value, notice] } });
 }
 
 /** @param copy the owner's copy before the message */
@@ -54,11 +81,22 @@ export function noticeFor(message: ItipMessage, copy: Copy | undefined): Assista
 export async function tasksForAssistants(
   context: SchedulingContext,
   owner: AccountFacts,
-  { id, message, copy }: { readonly id: string; readonly message: ItipMessage; readonly copy: Copy | undefined },
+  {
+    id,
+    message,
+    copy,
+    isDirect,
+  }: {
+    readonly id: string;
+    readonly message: ItipMessage;
+    readonly copy: Copy | undefined;
+    readonly isDirect: boolean;
+  },
 ): Promise<Task[]> {
   if ((await grantsFor(context, owner, copy?.collection.name)).length === 0) return [];
 
-  const notice = noticeFor(message, copy);
+  const source = isDirect ? directSourceOf(message.sender, Meeting.of(message.text)) : id;
+  const notice = { ...noticeFor(message, copy), source };
   return [taskOf(`${id}.assistants`, notice.uid, notice)];
 }
 
@@ -102,7 +140,9 @@ export async function tellAssistants(
       };
     };
     const asker = { ...context, principal: context.options.principal };
-    await storeInInbox(asker, assistant.mailboxId, digestOf(owner.mailboxId, id), textFor);
+    const { mailboxId } = assistant;
+    const mailId = await storeNotice(asker, mailboxId, digestOf(owner.mailboxId, id), textFor);
+    if (mailId !== null) await rememberNotice(context, owner.mailboxId, notice.source ?? id, { mailboxId, mailId });
   }
 }
 

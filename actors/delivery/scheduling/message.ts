@@ -80,6 +80,8 @@ export interface AssistantNotice extends Pick<OutgoingMail, 'message' | 'isUpdat
   readonly isPrivate: boolean;
   /** The calendar that had the meeting before the message. */
   readonly calendarName: string;
+  /** Names the message for a recall: the id of its delivery, or `directSourceOf`. */
+  readonly source?: string;
 }
 
 export type TaskPayload =

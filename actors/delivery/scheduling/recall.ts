@@ -14,6 +14,7 @@ import { storedHomeOf } from '../../user-data/collection-access/home.ts';
 import { accountById, accountOfMailbox, roomOf } from '../../user-data/collection-access/people.ts';
 import { type Change, type CollectionName, collectionsOf, type Memo } from '../../user-data/collections/protocol.ts';
 import { lastStampOf } from './apply.ts';
+import { directSourceOf, noticesOf, type StoredNotice } from './assistants.ts';
 import { asOrganised } from './guest-copy.ts';
 import { type Key, Meeting, withLine } from './meeting.ts';
 import { digestOf, type Method, type SchedulingContext } from './message.ts';
@@ -194,6 +195,22 @@ export async function previewRecall(
 ): Promise<CalendarEffect | null> {
   const { value } = await memoOf(context, owner, recalled.mailId);
   return (value ?? (await plan(context, owner, recalled)).taken).effect;
+}
+
+/** Returns the notices that the owner's assistants have got about the message. */
+export async function assistantNotices(
+  context: SchedulingContext,
+  owner: string,
+  recalled: RecalledMessage,
+): Promise<StoredNotice[]> {
+  const { method, sent, deliveryIds } = recalled;
+  const sender = senderOf(method, sent);
+  const sources = new Set(deliveryIds);
+  if (await isSubmittedBy(context, recalled, sender)) sources.add(directSourceOf(sender, sent));
+
+  const notices: StoredNotice[] = [];
+  for (const source of sources) notices.push(...(await noticesOf(context, owner, source)).value);
+  return notices;
 }
 
 /** The task of a message holds its body, and would fill the calendar after the recall. */

@@ -61,13 +61,13 @@ function modSeqBefore(view: View, { modSeq }: HeadRow, sinceMs: number): ModSeq 
 /** Reads one page, up to its first copy. */
 function nextCopy(
   view: View,
-  { mailId, sinceMs, from }: CopySearch,
+  { mailId, sinceMs, from, isNotice }: CopySearch,
 ): { readonly copy?: Copy; readonly next: CopySearch['from'] } {
   const head = headOf(view);
   if (head === undefined) return { next: null };
 
   // The sender's own copy and a security notice have no address.
-  const isCopy = (message: MessageRow): boolean => message.mailId === mailId && message.address !== '';
+  const isCopy = (message: MessageRow): boolean => message.mailId === mailId && (isNotice ?? message.address !== '');
   let since = from?.since ?? modSeqBefore(view, head, sinceMs);
   let keptAfter: KeptId = from?.keptAfter ?? [0, 0, 0];
 

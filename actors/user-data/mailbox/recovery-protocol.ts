@@ -29,6 +29,8 @@ export interface CopySearch {
   /** No copy was stored before this time. */
   readonly sinceMs: number;
   readonly from: { readonly since: ModSeq; readonly keptAfter: KeptId } | null;
+  /** Searches for a notice of the server, which has no address. Needs the level 0.4.0. */
+  readonly isNotice?: true;
 }
 
 export interface DeliveredCopy extends Pick<KeptTerms, 'recall'> {

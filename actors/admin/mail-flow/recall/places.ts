@@ -21,6 +21,7 @@ import {
   quarantineReasons,
   quarantineScopes,
 } from '../../../delivery/held-mail/protocol.ts';
+import type { StoredNotice } from '../../../delivery/scheduling/assistants.ts';
 import { type CopySearch, type DeliveredCopy, mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import type { DomainView } from '../../../operations/calls/domain-view.ts';
 import { EventView } from '../../endpoints/visible-events.ts';
@@ -42,13 +43,18 @@ export interface TracedMail {
   readonly domains: DomainView;
 }
 
+export interface PlacedCopy extends DeliveredCopy {
+  /** Set for a notice about the message, which is in the mailbox of this assistant. */
+  readonly assistant?: string;
+}
+
 export interface Place {
   readonly kind: 'mailbox' | 'removedMailbox' | 'quarantine' | 'moderation';
   /** The present address of the account, or the one for which the message is held. */
   readonly address: string;
   /** Held mail has none. */
   readonly mailboxId?: string;
-  readonly copies: readonly DeliveredCopy[];
+  readonly copies: readonly PlacedCopy[];
   recall(keepMs: number): Promise<unknown>;
   undo(): Promise<unknown>;
 }
@@ -173,7 +179,12 @@ async function openHeld(context: AdminContext, { domains }: TracedMail, id: stri
   };
 }
 
-async function openMailbox(context: AdminContext, mail: TracedMail, mailboxId: string): ReturnType<typeof openPlace> {
+async function openMailbox(
+  context: AdminContext,
+  mail: TracedMail,
+  mailboxId: string,
+  isNotice = false,
+): ReturnType<typeof openPlace> {
   const { mailId, sinceMs, domains, events } = mail;
   const ref = mailboxes.ref(mailboxId);
   const owner = await ownerOf(context, mailboxId);
@@ -182,7 +193,7 @@ async function openMailbox(context: AdminContext, mail: TracedMail, mailboxId: s
   if (!domains.ownsAddress(address)) return 'foreign';
 
   const copies: DeliveredCopy[] = [];
-  let search: CopySearch = { mailId, sinceMs, from: null };
+  let search: CopySearch = { mailId, sinceMs, from: null, ...(isNotice && { isNotice }) };
   do {
     const page = await query(context, ref, { kind: 'deliveredCopies', ...search });
     copies.push(...page.copies);
@@ -191,7 +202,7 @@ async function openMailbox(context: AdminContext, mail: TracedMail, mailboxId: s
 
   // Later mail that was stored while the clock was behind makes the search start too late.
   if (copies.length === 0 && sinceMs > 0 && events.some(({ key }) => key === mailboxId))
-    return await openMailbox(context, { ...mail, sinceMs: 0 }, mailboxId);
+    return await openMailbox(context, { ...mail, sinceMs: 0 }, mailboxId, isNotice);
 
   const isOfServer = !domains.isLimited;
   return {
@@ -201,5 +212,30 @@ async function openMailbox(context: AdminContext, mail: TracedMail, mailboxId: s
     copies,
     recall: (minimumMs) => ask(context, ref, { kind: 'recall', ...search, isOfServer, minimumMs }),
     undo: () => ask(context, ref, { kind: 'undoRecall', ...search, isOfServer }),
+  };
+}
+
+/** Counts the notices as copies of the place, so that they are listed, taken and put back with it. It omits those outside the caller's domains. */
+export async function withNotices(
+  context: AdminContext,
+  mail: TracedMail,
+  place: Place,
+  notices: readonly StoredNotice[],
+): Promise<Place> {
+  const all = [place];
+  const copies = [...place.copies];
+  for (const { mailboxId, mailId } of notices) {
+    const sinceMs = Math.min(mail.sinceMs, timeOfId(mailId) - dayMs);
+    const opened = await openMailbox(context, { ...mail, mailId, sinceMs }, mailboxId, true);
+    if (typeof opened === 'string') continue;
+
+    all.push(opened);
+    copies.push(...opened.copies.map((copy) => ({ ...copy, assistant: opened.address })));
+  }
+  return {
+    ...place,
+    copies,
+    recall: (keepMs) => Promise.all(all.map((each) => each.recall(keepMs))),
+    undo: () => Promise.all(all.map((each) => each.undo())),
   };
 }

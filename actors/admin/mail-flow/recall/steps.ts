@@ -17,11 +17,12 @@ import { defaultFolders, type DeliveredCopy } from '../../../user-data/mailbox/p
 import type { AdminContext } from '../../endpoints/admin-context.ts';
 import { ask, query, settingOf } from '../../../operations/calls/directory.ts';
 import { addressesIn } from '../trace/trace-members.ts';
-import { calendarSteps } from './calendars.ts';
+import { type CalendarSteps, calendarSteps } from './calendars.ts';
 import {
   nothingToRecall,
   openPlace,
   type Place,
+  type PlacedCopy,
   placeKeys,
   type TracedMail,
   traceMail,
@@ -82,8 +83,8 @@ const pageMs = 5_000;
 const keepMsOf = async (context: AdminContext): Promise<number> =>
   Math.max(undoMs, Number(await settingOf(context, 'heldMail.retention')));
 
-function rowOf({ kind, address }: Place, copy: DeliveredCopy, withContent = false): CopyRow {
-  const { folderName, flags, isDeleted, recall } = copy;
+function rowOf({ kind, address }: Place, copy: PlacedCopy, withContent = false): CopyRow {
+  const { folderName, flags, isDeleted, recall, assistant } = copy;
   const isNamed = withContent || folderName === 'INBOX' || defaultFolders.has(folderName);
   const folder = isNamed ? visibleText(folderName) : 'a folder';
   const words = {
@@ -93,9 +94,9 @@ function rowOf({ kind, address }: Place, copy: DeliveredCopy, withContent = fals
     moderation: 'held for a moderator',
   };
   return {
-    address,
+    address: assistant ?? address,
     place: kind,
-    where: words[kind],
+    where: assistant === undefined ? words[kind] : `${folder}, as a notice for the assistant of ${address}`,
     isRead: flags.includes('\\Seen'),
     isAnswered: flags.includes('\\Answered'),
     isForwarded: flags.some((flag) => flag.toLowerCase() === '$forwarded'),
@@ -112,10 +113,11 @@ async function walk(
   context: AdminContext,
   mail: TracedMail,
   cursor: Cursor,
-  visit: (place: Place, key: string) => Promise<CopyRow[]> | CopyRow[],
+  visit: (place: Place, key: string, inCalendar: CalendarSteps) => Promise<CopyRow[]> | CopyRow[],
   visitGone?: (key: string) => Promise<unknown>,
 ): Promise<RecallPage> {
   const keys = await placeKeys(context, mail, cursor.after);
+  const inCalendar = calendarSteps(context, mail);
   const endMs = context.clock.monotonicMs() + pageMs;
   const copies: CopyRow[] = [];
   const problems: string[] = [];
@@ -124,6 +126,10 @@ async function walk(
   /** Returns the key if the caller may learn it. */
   const step = async (key: string): Promise<string | undefined> => {
     let name = 'One mailbox or held message';
+    const report = (error: unknown): undefined => {
+      if (!(error instanceof OperationError)) throw error;
+      problems.push(mail.domains.masked(`${name}: ${problemOf(error.data)}`));
+    };
     try {
       const place = await openPlace(context, mail, key);
       if (place === 'gone') await visitGone?.(key);
@@ -131,12 +137,12 @@ async function walk(
 
       name = place.address;
       isKnown ||= place.copies.length > 0;
-      copies.push(...(await visit(place, key)));
+      // An assistant's mailbox that is unavailable must not keep the message in this one.
+      const extended = await inCalendar.extend(place).catch(report);
+      copies.push(...(await visit(extended ?? place, key, inCalendar)));
       return key;
     } catch (error) {
-      if (!(error instanceof OperationError)) throw error;
-      problems.push(mail.domains.masked(`${name}: ${problemOf(error.data)}`));
-      return undefined;
+      return report(error);
     }
   };
 
@@ -175,11 +181,10 @@ export async function previewPage(
   const { mailId, visible, domains } = mail;
 
   let sample: DeliveredCopy | undefined;
-  const inCalendar = calendarSteps(context, mail);
-  const page = await walk(context, mail, cursor ?? start, async (place) => {
+  const page = await walk(context, mail, cursor ?? start, async (place, _key, inCalendar) => {
     sample ??= place.copies[0];
     const rows = place.copies.map((copy) => rowOf(place, copy, withContent));
-    return withCalendar(rows, await inCalendar('previewRecall', place));
+    return withCalendar(rows, await inCalendar.run('previewRecall', place));
   });
 
   const sender = visible.find(({ kind }) => kind === 'accepted')?.detail['from'] ?? sample?.reversePath;
@@ -212,9 +217,8 @@ export async function recallPage(context: AdminContext, mailId: string, given: C
   const isSettled = cursor.pass === 1 || cursor.after !== '' || (await hasArrived(context, mailId));
   const mail = await traceMail(context, mailId);
   const keepMs = await keepMsOf(context);
-  const inCalendar = calendarSteps(context, mail);
 
-  const walked = await walk(context, mail, cursor, async (place, key) => {
+  const walked = await walk(context, mail, cursor, async (place, key, inCalendar) => {
     const open = place.copies.filter(
       ({ recall }) => recall === undefined || !(recall.isOfServer || mail.domains.isLimited),
     );
@@ -225,7 +229,7 @@ export async function recallPage(context: AdminContext, mailId: string, given: C
     }
 
     // An interrupted recall can have taken only the message.
-    const effect = await inCalendar('recallFromCalendar', place);
+    const effect = await inCalendar.run('recallFromCalendar', place);
     const changed = open.length === 0 && effect !== null ? place.copies : open;
     return withCalendar(
       changed.map((copy) => ({ ...rowOf(place, copy), isRecalled: true })),
@@ -249,15 +253,14 @@ export async function undoPage(context: AdminContext, mailId: string, cursor: Cu
   const unlist = (place: string) => ask(context, heldMailOf(mailId), { kind: 'unlistRecall', mailId, place });
   // Before the walk, which refuses a message whose trace and copies have expired.
   const refusals = cursor === null ? await rememberRecall(context, mailId, false) : [];
-  const inCalendar = calendarSteps(context, mail);
 
-  const giveBack = async (place: Place, key: string): Promise<CopyRow[]> => {
+  const giveBack = async (place: Place, key: string, inCalendar: CalendarSteps): Promise<CopyRow[]> => {
     const recalled = place.copies.filter(({ recall }) => recall !== undefined);
     const own = recalled.filter(({ recall }) => !(recall!.isOfServer && mail.domains.isLimited));
     if (own.length > 0) await place.undo();
 
     const isComplete = own.length === recalled.length;
-    const effect = isComplete ? await inCalendar('undoCalendarRecall', place) : null;
+    const effect = isComplete ? await inCalendar.run('undoCalendarRecall', place) : null;
     if (isComplete) await unlist(key);
     else refusals.push(`${place.address}: Only an operator who is not limited to domains can undo this recall.`);
 
