@@ -310,6 +310,7 @@ export const notices = {
     guests: (people: string): string => `Guests: ${people}`,
     guestsAndMore: (people: string, count: number): string => `Guests: ${people} and ${count} more`,
     note: (text: string): string => `Note: ${text}`,
+    attached: (name: string): string => `Attached to the event: ${name}`,
     /** A rhythm is one of `every`, alone or within `onDays`. */
     every: { day: every('day'), week: every('week'), month: every('month'), year: every('year') },
     onDays: (rhythm: string, weekdays: string): string => `${rhythm} on ${weekdays}`,

@@ -228,6 +228,7 @@ export const notices: Translation<NoticeWords> = {
     organiser: (person) => `المنظّم: ${person}`,
     guests: (people) => `الضيوف: ${people}`,
     guestsAndMore: (people, count) => `الضيوف: ${people} و${number(count)} غيرهم`,
+    attached: (name) => `مرفق بالحدث: ${name}`,
     note: (text) => `ملاحظة: ${text}`,
     every,
     onDays: (rhythm, weekdays) => onDays(rhythm, weekdays.replaceAll(', ', ' و')),

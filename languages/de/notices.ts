@@ -270,6 +270,7 @@ export const notices: Translation<NoticeWords> = {
     guests: (people) => `Gäste: ${people}`,
     guestsAndMore: (people, count) =>
       `Gäste: ${people} und ${counted(count, { one: '# weiterer', other: '# weitere' })}`,
+    attached: (name) => `Anhang des Termins: ${name}`,
     note: (text) => `Notiz: ${text}`,
     every: {
       day: (count) => counted(count, { one: 'täglich', other: 'alle # Tage' }),

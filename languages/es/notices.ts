@@ -284,6 +284,7 @@ export const notices: Translation<NoticeWords> = {
     organiser: (person) => `Organizador: ${person}`,
     guests: (people) => `Invitados: ${people}`,
     guestsAndMore: (people, count) => `Invitados: ${people} y ${number(count)} más`,
+    attached: (name) => `Adjunto al evento: ${name}`,
     note: (text) => `Nota: ${text}`,
     every: {
       day: (count) => (count === 1 ? 'cada día' : `cada ${number(count)} días`),

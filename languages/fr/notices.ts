@@ -295,6 +295,7 @@ export const notices: Translation<NoticeWords> = {
     organiser: (person) => `Organisateur\u00a0: ${person}`,
     guests: (people) => `Invités\u00a0: ${people}`,
     guestsAndMore: (people, count) => `Invités\u00a0: ${people} et ${agreed(count, 'autre')}`,
+    attached: (name) => `Joint à l’événement\u00a0: ${name}`,
     note: (text) => `Note\u00a0: ${text}`,
     every: {
       day: (count) => every.daily(count).toLowerCase(),

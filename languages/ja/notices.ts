@@ -232,6 +232,7 @@ export const notices: Translation<NoticeWords> = {
     organiser: (person) => `主催者：${person}`,
     guests: (names) => `ゲスト：${names}`,
     guestsAndMore: (names, count) => `ゲスト：${names}、他${people(count)}`,
+    attached: (name) => `予定の添付ファイル：${name}`,
     note: (text) => `コメント：${text}`,
     every,
     onDays: (rhythm, weekdays) => onDays(rhythm, weekdays.replaceAll(', ', '、')),

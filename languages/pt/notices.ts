@@ -284,6 +284,7 @@ export const notices: Translation<NoticeWords> = {
     organiser: (person) => `Organizador: ${person}`,
     guests: (people) => `Convidados: ${people}`,
     guestsAndMore: (people, count) => `Convidados: ${people} e mais ${number(count)}`,
+    attached: (name) => `Anexo do evento: ${name}`,
     note: (text) => `Observação: ${text}`,
     every: {
       day: (count) => (count === 1 ? 'todo dia' : `a cada ${number(count)} dias`),

@@ -142,6 +142,9 @@ function dispatchFor(change: MeetingChange, before: Meeting, after: Meeting, rec
   const whole = (): ItipMessage[] => [direct, ...separately(change, 'REQUEST', view, reset)];
   if (changed.some((key) => key === null || old.excluded.has(key))) return { ...base, direct, notices: whole() };
 
+  // A message on request that reports no change is the invitation itself.
+  if (isForced && lost.length + changed.length === 0) return { ...base, isUpdate: false, direct, notices: [direct] };
+
   const updates = isForced
     ? whole()
     : separately(

@@ -234,6 +234,11 @@ async function requestOf(context: SchedulingContext, booking: Booking): Promise<
   return { wanted, times, held: new Set(times?.filter((each) => heldPeriods.has(periodOf(each)))) };
 }
 
+/** True if the room's policy forbids the series, whichever dates are free. */
+export async function forbidsSeries(context: SchedulingContext, booking: Booking): Promise<boolean> {
+  return (await breaches(context, booking, await requestOf(context, booking), english)).has(null);
+}
+
 /** Returns the room's answer for the master, and for each occurrence that has its own. True accepts. */
 function verdictsOf(
   { stored, own }: Booking,

@@ -227,3 +227,7 @@ export function* repliesTo(
     ]);
   }
 }
+
+/** RFC 8607 has the first parameter. Outlook, Apple's Calendar and KDE use the others. */
+export const attachmentNameOf = (line: Property): string | undefined =>
+  ['FILENAME', 'X-FILENAME', 'X-APPLE-FILENAME', 'X-LABEL'].map((name) => parameterOf(line, name)).find(Boolean);

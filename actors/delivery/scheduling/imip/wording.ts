@@ -1,16 +1,24 @@
 /** The subject and text of a scheduling message, for a reader whose mail client shows no calendar part. Pure. */
-import { type Component, parseCalendar, textOf } from '../../../mail/calendar/content-lines.ts';
-import { type CalendarEvent, type Person, readInvitation } from '../../../mail/calendar/invitation.ts';
+import { type Component, parseCalendar, propertiesOf, textOf } from '../../../mail/calendar/content-lines.ts';
+import {
+  attachmentNameOf,
+  type CalendarEvent,
+  type Person,
+  readInvitation,
+  webUrl,
+} from '../../../mail/calendar/invitation.ts';
 import { occurrencesOf } from '../../../mail/calendar/occurrences.ts';
 import { entriesOf } from '../../../mail/calendar/text.ts';
 import type { Moment } from '../../../mail/calendar/times.ts';
 import { wallTimeOf } from '../../../mail/calendar/values.ts';
+import { isRegular, Meeting } from '../meeting.ts';
 import type { OutgoingMail } from '../message.ts';
 import { english, type Phrases } from '../../../base/notice-language.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 
 const titleLengthMax = 200;
 const guestsMax = 50;
+const attachmentsMax = 20;
 
 const answers = new Map<string, 'accepted' | 'tentative' | 'declined' | 'undecided'>([
   ['ACCEPTED', 'accepted'],
@@ -94,12 +102,32 @@ function nextStart(calendar: Component, { start, rule }: CalendarEvent): Moment 
   return occurrencesOf(calendar, { startMs, endMs: startMs + 366 * dayMs }).occurrences[0]?.start ?? start;
 }
 
+function attachmentsText({ calendar }: Phrases, part: Component): string {
+  return propertiesOf(part, 'ATTACH')
+    .flatMap(
+      (line) =>
+        attachmentNameOf(line)?.replace(/\s+/g, ' ').slice(0, titleLengthMax).toWellFormed() ??
+        webUrl(line.value.trim()),
+    )
+    .slice(0, attachmentsMax)
+    .map((name) => calendar.attached(name))
+    .join('\n');
+}
+
+/** Drops the overrides that only record who attends, which are no news to a guest. */
+function withoutRegularDates(calendar: Component): Component {
+  const meeting = new Meeting(calendar);
+  const regular = new Set([...meeting.parts].flatMap(([key, part]) => (isRegular(meeting, key) ? [part] : [])));
+  return { ...calendar, components: calendar.components.filter((each) => !regular.has(each)) };
+}
+
 export function wordsOf(
   { message: { method, text }, isUpdate }: Pick<OutgoingMail, 'message' | 'isUpdate'>,
   senderName: string,
   phrases: Phrases = english,
 ): { readonly subject: string; readonly text: string } {
-  const calendar = parseCalendar(text);
+  const parsed = parseCalendar(text);
+  const calendar = parsed && method === 'REQUEST' ? withoutRegularDates(parsed) : parsed;
   const [event, ...others] = (calendar && readInvitation(calendar))?.events ?? [];
   const { meeting } = phrases;
   const answerOf = (each: CalendarEvent | undefined): typeof meeting.replied =>
@@ -120,7 +148,9 @@ export function wordsOf(
     sentence,
     `${title}\n${factsText(phrases, event, method === 'REQUEST')}`,
     others.map((each) => changeOf(each).occurrence(periodText(phrases, each.start, each.end))).join('\n'),
-    ...(method === 'REQUEST' ? [event.description, event.callDetails] : []),
+    ...(method === 'REQUEST'
+      ? [attachmentsText(phrases, entriesOf(calendar!)[0]!), event.description, event.callDetails]
+      : []),
   ];
   const start = nextStart(calendar!, event);
   return {

@@ -9,11 +9,9 @@ import {
   unescaped,
 } from '../../../mail/calendar/content-lines.ts';
 import { newProperty } from '../../../mail/calendar/edit.ts';
-import { webUrl } from '../../../mail/calendar/invitation.ts';
+import { attachmentNameOf, webUrl } from '../../../mail/calendar/invitation.ts';
 import type { Attachment } from './shapes.ts';
 
-/** RFC 8607 has the first. Outlook, Apple's Calendar and KDE use the others. */
-const nameParameters = ['FILENAME', 'X-FILENAME', 'X-APPLE-FILENAME', 'X-LABEL'];
 const nameLengthMax = 255;
 /** For all files of one event. In base64 they leave a third of an item free for its guests and their answers. */
 const embeddedBytesMax = 500 * 1024;
@@ -33,7 +31,7 @@ function attachmentOf(line: Property): Attachment {
   const value = line.value.trim();
   const isEmbedded = parameterOf(line, 'ENCODING').toUpperCase() === 'BASE64';
   const url = isEmbedded ? null : (webUrl(unescaped(value))[0] ?? null);
-  const given = nameParameters.map((name) => parameterOf(line, name)).find(Boolean);
+  const given = attachmentNameOf(line);
   return {
     name: fileName(given ?? (isEmbedded || url !== null ? '' : value)),
     type: mediaType(parameterOf(line, 'FMTTYPE')),

@@ -1,19 +1,19 @@
 /** The rooms of an event on the page: their true state, and the organiser's agreement to a series with gaps. */
 import { refused } from '../../../../runtime/base/errors.ts';
 import { mapBounded } from '../../../../runtime/base/map-bounded.ts';
-import {
-  answered,
-  having,
-  isCancelled,
-  type Meeting,
-  mapPeople,
-  unanswered,
-} from '../../../delivery/scheduling/meeting.ts';
+import { answered, having, isCancelled, Meeting, mapPeople, unanswered } from '../../../delivery/scheduling/meeting.ts';
 import { lacksBooking } from '../../../delivery/scheduling/room-requests.ts';
-import { freeDatesParameter, takesFreeDates } from '../../../delivery/scheduling/rooms.ts';
+import { forbidsSeries, freeDatesParameter, takesFreeDates } from '../../../delivery/scheduling/rooms.ts';
+import { copyOf } from '../../../delivery/scheduling/stored.ts';
 import type { TimeRange } from '../../../mail/calendar/item-facts.ts';
 import type { Handle } from '../../../user-data/collection-access/home.ts';
-import { queriesAtOnceMax } from '../../../user-data/collection-access/people.ts';
+import {
+  accountAt,
+  accountById,
+  queriesAtOnceMax,
+  roomOf,
+  type User,
+} from '../../../user-data/collection-access/people.ts';
 import type { CollectionContext } from './context.ts';
 import { type Editor, stamped } from './event-edit.ts';
 import { guestsIn } from './event-fields.ts';
@@ -26,6 +26,20 @@ function decliningRooms({ series: { master }, organiser }: Meeting): string[] {
   return guestsIn(master, organiser, true)
     .filter(({ email, answer }) => answer === 'declined' && !takesFreeDates(master, email))
     .map(({ email }) => email);
+}
+
+/** False if each room that has declined is gone, or has a rule against the series. */
+async function mayGetFreeDates(context: CollectionContext, owner: User, wanted: Meeting): Promise<boolean> {
+  for (const own of decliningRooms(wanted)) {
+    const [account, booker] = await Promise.all([accountAt(context, own), accountById(context, owner.accountId)]);
+    const room = account && (await roomOf(context, account));
+    if (account === null || room === null || booker === null) continue;
+
+    const stored = (await copyOf(context, account.mailboxId, wanted.uid))?.meeting ?? Meeting.of(null);
+    const booking = { account, room, booker, sentBy: context.user.address, own, stored, wanted, replaced: [] };
+    if (!(await forbidsSeries(context, booking))) return true;
+  }
+  return false;
 }
 
 /** An answer can outlast its booking, such as in a restored calendar. So a room counts as booked only if its own calendar agrees. */
@@ -45,7 +59,7 @@ export async function roomFactsOf(
   return {
     rooms,
     lacksRoom: shown.lacksRoom || rooms.some(({ answer }) => answer === 'declined'),
-    mayBookFreeDates: shown.mayEdit && shown.isRepeating && decliningRooms(meeting).length > 0,
+    mayBookFreeDates: shown.mayEdit && shown.isRepeating && (await mayGetFreeDates(context, owner, meeting)),
   };
 }
 

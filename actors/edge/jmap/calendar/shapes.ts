@@ -148,7 +148,7 @@ export interface EventOccurrence extends Pick<EventFields, 'title' | 'time' | 'p
 
 export interface EventDetails extends EventOccurrence, EventFields {
   readonly organiser: Person | null;
-  /** A room has declined the series, and has not been asked for its free dates. */
+  /** A room has declined the series for a clash, and has not been asked for its free dates. */
   readonly mayBookFreeDates: boolean;
   /** The viewer may propose another time. */
   readonly mayPropose?: boolean;

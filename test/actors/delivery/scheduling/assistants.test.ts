@@ -78,6 +78,17 @@ void test("an assistant is told of a colleague's meeting, and answers only in th
   assert.deepEqual(subjectsOf(await newMail()), ['Updated invitation: Budget', 'Cancelled: Budget']);
 });
 
+void test('an invitation that is sent on request is not called an update', async () => {
+  const { ann, cy, calendarOf } = await officeWith('');
+  const organisers = await calendarOf(cy);
+  const text = calendar('Late', ['SUMMARY:Late', hour('05T10'), people(cy.address, ann.address)]);
+  await saveItem(context, { ...placeIn(organisers, 'Late'), text, sendsNoMail: true });
+  const forced = text.replace(/^ATTENDEE/gm, 'ATTENDEE;SCHEDULE-FORCE-SEND=REQUEST');
+  await saveItem(context, { ...placeIn(organisers, 'Late'), text: forced });
+  await world.admin.rest();
+  assert.deepEqual((await world.sources(ann.address)).join().match(/^Subject: .*?:/gm), ['Subject: Invitation:']);
+});
+
 void test('an assistant is told of answers, but not of a change that sends no mail', async () => {
   const { ann, cy, calendarOf, newMail } = await officeWith(' --meeting-mail');
   await save(await calendarOf(ann), 'Review', hour('04T10'), people(ann.address, cy.address));
@@ -108,6 +119,32 @@ void test('an assistant is told of mail from outside, also if the calendar does 
   await tellAssistants(context, ann, 'bare', noticeFor(message, undefined));
   assert.deepEqual(await newMail(), []);
 });
+
+for (const sender of ['a colleague', 'a known sender', 'an unknown sender'])
+  void test(`the recall of an invitation from ${sender} takes only its own notice, and an undo returns it`, async () => {
+    const office = await officeWith(' --meeting-mail');
+    const { ann, bob, newMail } = office;
+    const home = sender === 'a colleague' ? office : await officeIn(world.admin);
+    const digests = sender === 'a known sender' ? [correspondentDigest(ann.mailboxId, home.cy.address)] : [];
+    await core.ask(correspondents.ref(ann.mailboxId), { kind: 'remember', digests }, options);
+    const invite = async (title: string): Promise<void> => {
+      await save(await home.calendarOf(home.cy), title, hour('04T10'), people(home.cy.address, ann.address));
+      await newMail();
+    };
+    await invite('Leak');
+    const [{ mailId }] = await world.admin.json(['mailbox', 'list', ann.address]);
+    await invite('Other');
+    const recall = async (...flags: string[]) => (await world.admin.cli(['mailbox', 'recall', mailId, ...flags])).text;
+    const titles = async () =>
+      (await world.sources(bob.address)).map((each) => /Invitation:\s+(\w+)/.exec(each)![1]!).sort();
+
+    assert.match(await recall('--dry-run'), /bob@.*notice for the assistant of ann@/);
+    assert.deepEqual(await titles(), ['Leak', 'Other']);
+    await recall();
+    assert.deepEqual(await titles(), ['Other']);
+    await recall('--undo');
+    assert.deepEqual(await titles(), ['Leak', 'Other']);
+  });
 
 void test('a private meeting and its mail reach an assistant only with the right to see it', async () => {
   const { ann, cy, run, calendarOf, shared, newMail } = await officeWith(' --meeting-mail');

@@ -41,3 +41,23 @@ void test('the subject of a running series names its next date', () => {
   const lines = ['SUMMARY:Weekly', 'DTSTART:20190102T100000Z', 'RRULE:FREQ=WEEKLY', 'DTSTAMP:20300506T120000Z'];
   assert.equal(words('REQUEST', ...lines).subject, 'Updated invitation: Weekly (Wed, 8 May 2030)');
 });
+
+void test('an invitation names its files and links', () => {
+  const files = ['ATTACH;FILENAME=Agenda.pdf;ENCODING=BASE64;VALUE=BINARY:QQ==', 'ATTACH:https://example.org/a'];
+  assert.match(words('REQUEST', ...files).text, /event: Agenda\.pdf\n.*event: https:\/\/example\.org\/a\n/);
+});
+
+void test('an update lists a moved date, but not one that differs only in an answer', () => {
+  const common = ['UID:a', 'SUMMARY:Weekly', 'DURATION:PT1H'];
+  const override = (id: string, start: string, answer: string): string[] => [
+    ...['END:VEVENT', 'BEGIN:VEVENT', ...common, `RECURRENCE-ID:${id}`, `DTSTART:${start}`],
+    `ATTENDEE;PARTSTAT=${answer}:mailto:bob@example.org`,
+  ];
+  const { text } = words(
+    'REQUEST',
+    ...[...common, 'DTSTART:20300506T120000Z', 'RRULE:FREQ=WEEKLY', 'ATTENDEE:mailto:bob@example.org'],
+    ...override('20300513T120000Z', '20300513T120000Z', 'DECLINED'),
+    ...override('20300520T120000Z', '20300521T120000Z', 'ACCEPTED'),
+  );
+  assert.deepEqual(text.match(/(?<=Changed occurrence: )\w+, \d+/g), ['Tue, 21']);
+});
