@@ -71,7 +71,7 @@ function viewOf(calendar: Component | null, guest: string): Component {
   return view;
 }
 
-const factsOf = (part: Component): string =>
+export const factsOf = (part: Component): string =>
   [startOf(part), ruledStarts(part).length, valueOf(part, 'SUMMARY'), valueOf(part, 'DESCRIPTION')].join();
 
 /** Returns the messages that tell one guest of an organiser's change. Null stands for no meeting. */

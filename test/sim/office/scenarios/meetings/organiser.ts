@@ -33,7 +33,7 @@ import {
   uidOf,
   wallOf,
 } from './icalendar.ts';
-import { type Letter, updatesFor } from './itip.ts';
+import { factsOf, type Letter, updatesFor } from './itip.ts';
 import { changeOnPage, createOnPage } from './page.ts';
 import { publicText } from './state.ts';
 import { notPossible, type Turn } from './turn.ts';
@@ -124,7 +124,8 @@ function edited(calendar: Component, change: Change, client: Client | undefined)
   applyChange(next, change, client?.isAndroid === true);
   // Outlook and outside services keep a reset date as an exception, and mail it with each later change.
   const keepsExceptions = client === undefined || client.countsUploads;
-  if (change.kind === 'resetDate' && keepsExceptions && partAt(calendar, change.key)) partsFor(next, change.key);
+  const reset = change.kind === 'resetDate' && keepsExceptions ? partAt(calendar, change.key) : undefined;
+  if (reset && factsOf(reset) !== factsOf(copyAt(next, change.key))) partsFor(next, change.key);
   if (change.kind === 'move' && !client?.isAndroid) partsFor(next, change.key).forEach(resetAnswers);
   if (change.kind === 'write' || change.kind === 'putAgain') return next;
 
