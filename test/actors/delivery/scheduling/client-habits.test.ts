@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Meeting, withAnswer } from '../../../../actors/delivery/scheduling/meeting.ts';
-import { agenda, append, invite, mailCount, reply, run, save, textOf, trio } from './calendar-world.ts';
+import { openCalendarWorld } from './calendar-world.ts';
 import { calendar, daily, guest, hour, people, time } from './meetings.ts';
+
+const { agenda, append, invite, mailCount, reply, run, save, textOf, trio } = await openCalendarWorld();
 
 const second = time('RECURRENCE-ID', '05T10');
 

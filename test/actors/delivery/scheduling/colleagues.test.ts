@@ -13,8 +13,9 @@ import { fallback, tryLater } from '../../../../runtime/base/errors.ts';
 import { options } from '../filter/filter-world.ts';
 import { agendaOf, alarm, calendar, daily, guest, hour, type Lines, people, time } from './meetings.ts';
 import { expectAtRest } from '../../admin/admin-world.ts';
-import {
-  type Account,
+import { type Account, openCalendarWorld } from './calendar-world.ts';
+
+const {
   agenda,
   append,
   context,
@@ -35,7 +36,7 @@ import {
   textOf,
   trio,
   world,
-} from './calendar-world.ts';
+} = await openCalendarWorld();
 
 function coreWith(replaced: Partial<typeof core>): typeof core {
   const get = (_: unknown, name: keyof typeof core): unknown => {

@@ -5,21 +5,11 @@ import type { Method } from '../../../../actors/delivery/scheduling/message.ts';
 import { receive } from '../../../../actors/delivery/scheduling/receive.ts';
 import { runTasks } from '../../../../actors/delivery/scheduling/run-tasks.ts';
 import { accountAt } from '../../../../actors/user-data/collection-access/people.ts';
-import {
-  type Account,
-  agenda,
-  context,
-  invite,
-  itemOf,
-  mailCount,
-  newRoom,
-  person,
-  reply,
-  run,
-  save,
-  trio,
-} from './calendar-world.ts';
+import { type Account, openCalendarWorld } from './calendar-world.ts';
 import { calendar, daily, guest, hour, type Lines, people, time } from './meetings.ts';
+
+const { agenda, context, invite, itemOf, mailCount, newRoom, person, reply, run, save, trio } =
+  await openCalendarWorld();
 
 const byClient = (lines: readonly string[]): string[] =>
   lines.map((line) => line.replace(':mailto', ';SCHEDULE-AGENT=CLIENT:mailto'));

@@ -10,22 +10,11 @@ import { copyOf, putOf, write } from '../../../../actors/delivery/scheduling/sto
 import { refused } from '../../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
 import { runPosts } from '../fan-out/run-posts.ts';
-import {
-  type Account,
-  agenda,
-  append,
-  context,
-  invite,
-  mailCount,
-  placeOf,
-  reply,
-  run,
-  save,
-  textOf,
-  trio,
-  world,
-} from './calendar-world.ts';
+import { type Account, openCalendarWorld } from './calendar-world.ts';
 import { daily, guest, hour, people, time } from './meetings.ts';
+
+const { agenda, append, context, invite, mailCount, placeOf, reply, run, save, textOf, trio, world } =
+  await openCalendarWorld();
 
 /** Delivers the mail that is on its way, and applies it. */
 async function settled(who: Account): Promise<string[]> {

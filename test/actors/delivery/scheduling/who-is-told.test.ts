@@ -14,8 +14,10 @@ import { accountAt } from '../../../../actors/user-data/collection-access/people
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { runPosts } from '../fan-out/run-posts.ts';
 import { options } from '../filter/filter-world.ts';
-import {
-  type Account,
+import { type Account, openCalendarWorld } from './calendar-world.ts';
+import { calendar, daily, guest, hour, people, time } from './meetings.ts';
+
+const {
   agenda,
   append,
   context,
@@ -31,8 +33,7 @@ import {
   textOf,
   trio,
   world,
-} from './calendar-world.ts';
-import { calendar, daily, guest, hour, people, time } from './meetings.ts';
+} = await openCalendarWorld();
 
 const edit = async (who: Account, change: (text: string) => string, extras = {}) =>
   save(who, [], { text: change(await textOf(who)), ...extras });
