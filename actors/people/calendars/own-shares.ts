@@ -20,7 +20,13 @@ export async function shareOwn(
     if (isRaised) {
       await announceChange(context, 'share', [
         ({ acts }) => acts.giveRights[collection.type](sharee.address, owner.address),
-        ...assistantRights.filter((name) => sharee[name]).map((name) => ({ acts }: Phrases) => acts.assist[name](sharee.address, owner.address)),
+        ...assistantRights
+          .filter((name) => sharee[name])
+          .map(
+            (name) =>
+              ({ acts }: Phrases) =>
+                acts.assist[name](sharee.address, owner.address),
+          ),
       ]);
     } else if (!(await countChange(context, 'rightsRemoved'))) {
       // Rights can always be taken away, so only the record is left out.
@@ -30,7 +36,13 @@ export async function shareOwn(
     const act = {
       actor: { kind: 'account', name: owner.address, ...context.caller },
       action: right === 'none' ? 'calendar-unshare' : 'calendar-share',
-      args: { address: owner.address, type: collection.type, user: sharee.address, level: right, ...assistanceOf(sharee) },
+      args: {
+        address: owner.address,
+        type: collection.type,
+        user: sharee.address,
+        level: right,
+        ...assistanceOf(sharee),
+      },
       auditFields: ['type', 'user', 'level', ...assistantRights],
       domains: [owner.address, sharee.address],
     } as const;

@@ -17,7 +17,12 @@ import {
   shareeOf,
   sharesOf,
 } from '../../user-data/collection-access/sharing.ts';
-import { assistanceOf, type Collection, type CollectionName, type Grant } from '../../user-data/collections/protocol.ts';
+import {
+  assistanceOf,
+  type Collection,
+  type CollectionName,
+  type Grant,
+} from '../../user-data/collections/protocol.ts';
 import { seesAddress } from '../../operations/calls/scope.ts';
 import { ask, query } from '../../operations/calls/directory.ts';
 import { rowsOf } from '../life-cycle/backed-up-rows.ts';
@@ -86,7 +91,12 @@ function endingOf({ owner, collection: { type, name }, share }: Found): Ending {
   return {
     effect: 'End the share.',
     ...(name === 'default' ? { undo: command } : { undo: 'Share it again.', fullUndo: command }),
-    undoRequests: [['calendar-share', { address: owner.address, type, collection: name, user: share.address, level, ...assistanceOf(share) }]],
+    undoRequests: [
+      [
+        'calendar-share',
+        { address: owner.address, type, collection: name, user: share.address, level, ...assistanceOf(share) },
+      ],
+    ],
   };
 }
 

@@ -37,7 +37,10 @@ function commonGrant(grant: Grant, other: Grant | undefined): Grant {
 }
 
 const laterGrant = (later: LaterRows, collectionId: number, grant: Grant): Grant =>
-  commonGrant(grant, laterGrants(later, collectionId).find(({ grantee }) => grantee === grant.grantee));
+  commonGrant(
+    grant,
+    laterGrants(later, collectionId).find(({ grantee }) => grantee === grant.grantee),
+  );
 
 /** Ends or lowers the grants that the newer backup lacks, and returns their number. */
 async function restrictGrants(actor: RestoredActor, later: LaterActor): Promise<number> {
@@ -81,7 +84,11 @@ async function* givenBackShares(
       const command =
         left === 'none'
           ? commandLine(`${word} unshare`, [owner, user], { [option]: name })
-          : commandLine(`${word} share`, [owner, user, left === 'freeBusy' ? 'busy' : left], { [option]: name, 'meeting-mail': getsMail, 'private-events': seesPrivate });
+          : commandLine(`${word} share`, [owner, user, left === 'freeBusy' ? 'busy' : left], {
+              [option]: name,
+              'meeting-mail': getsMail,
+              'private-events': seesPrivate,
+            });
       yield { kind: 'calendarShare', text: `${owner}: ${user} has withdrawn rights on the ${noun} ${name}.`, command };
     }
   }

@@ -9,8 +9,22 @@ import { domainOfAddress } from '../../../mail/address.ts';
 import { type Handle, homeOf, isInbox, setHidden, storedHomeOf } from '../../../user-data/collection-access/home.ts';
 import { createLink, linksOf, revokeLink } from '../../../user-data/collection-access/links.ts';
 import { collectionsCalled, titleOf } from '../../../user-data/collection-access/properties.ts';
-import { checkAssistant, type Owner, setShare, type Sharee, shareeAt, sharesOf } from '../../../user-data/collection-access/sharing.ts';
-import { type Assistance, assistanceOf, assistantRights, type Collection, type CollectionType, type Right } from '../../../user-data/collections/protocol.ts';
+import {
+  checkAssistant,
+  type Owner,
+  setShare,
+  type Sharee,
+  shareeAt,
+  sharesOf,
+} from '../../../user-data/collection-access/sharing.ts';
+import {
+  type Assistance,
+  assistanceOf,
+  assistantRights,
+  type Collection,
+  type CollectionType,
+  type Right,
+} from '../../../user-data/collections/protocol.ts';
 import { accountDomains, seesAddress } from '../../../operations/calls/scope.ts';
 import { byAccount } from '../../endpoints/access.ts';
 import { type AdminContext, adminRow } from '../../endpoints/admin-context.ts';
@@ -128,7 +142,14 @@ export const calendarShare = adminRow({
   permission: 'mail.read',
   summary: 'Share a calendar or address book with an account or a group',
   since: '0.3.0',
-  args: z.strictObject({ ...ofType, collection: oneCollection, user, level: z.string().max(20), getsMail: z.boolean().optional(), seesPrivate: z.boolean().optional() }),
+  args: z.strictObject({
+    ...ofType,
+    collection: oneCollection,
+    user,
+    level: z.string().max(20),
+    getsMail: z.boolean().optional(),
+    seesPrivate: z.boolean().optional(),
+  }),
   auditFields: ['type', 'user', 'level', ...assistantRights],
   access: {
     ...byBoth,
@@ -138,10 +159,12 @@ export const calendarShare = adminRow({
         address: args.address,
         act: ({ acts }) => acts.share[args.type](args.address, args.user),
       },
-      ...assistantRights.filter((name) => args[name]).map((name) => ({
-        address: args.address,
-        act: ({ acts }: Phrases) => acts.assist[name](args.user, args.address),
-      })),
+      ...assistantRights
+        .filter((name) => args[name])
+        .map((name) => ({
+          address: args.address,
+          act: ({ acts }: Phrases) => acts.assist[name](args.user, args.address),
+        })),
     ],
   },
   async run(context, { type, level, ...args }) {

@@ -77,7 +77,8 @@ function shareOf(type: CollectionType): CliRow {
       collection: input.option(option) ?? 'default',
       user: input.argument('user'),
       level: input.argument('level'),
-      ...(type === 'calendar' && assistanceOf({ getsMail: input.flag('meeting-mail'), seesPrivate: input.flag('private-events') })),
+      ...(type === 'calendar' &&
+        assistanceOf({ getsMail: input.flag('meeting-mail'), seesPrivate: input.flag('private-events') })),
     }),
     text: (made) =>
       `Shared the ${noun} "${visibleText(made.name)}" of ${made.address} with ${made.user} (${rightsText(made.level, made)}).`,
