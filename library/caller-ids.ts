@@ -34,8 +34,9 @@ export function runOnce(turn: Turn, id: string, { kind, input }: Message, run: (
     if (known[1] !== digest) throw idReused(id);
     return known[2];
   }
-  if (turn.get(cursorKey) === undefined) scheduleCleanup(turn, null, cleanupEveryMs);
+  const needsCleanup = turn.get(cursorKey) === undefined;
   const answer = run();
+  if (needsCleanup) scheduleCleanup(turn, null, cleanupEveryMs);
   turn.put([idTable, id], [turn.latestMs, digest, answer] satisfies IdRow);
   return answer;
 }

@@ -16,6 +16,7 @@ import {
   takeEffectStep,
 } from './effect-rows.ts';
 import { actorErrorOf } from './errors.ts';
+import { requireReserve, requireSpace } from './full-store.ts';
 import { HandlerRun, HandlerTurn, HandlerView, type Message, ownTimerName, takeTimerPayload } from './handler-turn.ts';
 import type { ActorKind, EffectFailure, Turn, View } from './actor-types.ts';
 import { decodeValue, type Encoded, encodedBytes } from './values.ts';
@@ -49,6 +50,12 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
     return HandlerRun.complete(run, () => table[name]!(context as Turn, decodeValue(input)));
   };
 
+  const runCommand = (turn: EngineTurn, command: Message): Encoded => {
+    const answer = handle('command', turn, command);
+    requireSpace(turn, answer);
+    return answer;
+  };
+
   const deliver = (turn: EngineTurn, { name, id, input, outcome }: Delivery): void => {
     const isResult = 'result' in outcome;
     const table = isResult ? kind.results! : kind.failures!;
@@ -68,16 +75,28 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
     ...(kind.effects && { indexedRows: effectIndex }),
     // The version of the library's format. Each row holds the application's version.
     rowVersion: 1,
+    // `full-store.ts` decides after the handler has run.
+    runsOnFullDisk: () => true,
     // The rows that hold the application's values are arrays that end with an encoded value.
     isLargeRow: (row) => Array.isArray(row) && encodedBytes(row.at(-1) as Encoded) > cachedBytesMax,
     command(turn: EngineTurn, command: Message | EffectMessage) {
-      if ('step' in command) return step(turn, command);
-      if (command.id === undefined) return handle('command', turn, command);
-      return runOnce(turn, command.id, command, () => handle('command', turn, command));
+      if ('step' in command) {
+        const grant = step(turn, command);
+        requireSpace(turn, '');
+        return grant;
+      }
+      if (command.id === undefined) return runCommand(turn, command);
+
+      const answer = runOnce(turn, command.id, command, () => runCommand(turn, command));
+      requireReserve(turn);
+      return answer;
     },
     query: (view, query: Message) => handle('query', view, query),
-    notice: (turn: EngineTurn, notice: Message | EffectMessage) =>
-      void ('step' in notice ? step(turn, notice) : handle('notice', turn, notice)),
+    notice(turn: EngineTurn, notice: Message | EffectMessage) {
+      if ('step' in notice) step(turn, notice);
+      else handle('notice', turn, notice);
+      requireReserve(turn);
+    },
     timer(turn: EngineTurn, storedName) {
       if (storedName === cleanupTimer) return removeOldIds(turn);
       if (storedName.startsWith(effectTimerPrefix)) return effectTimerFired(kind, turn, storedName);
@@ -88,6 +107,7 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
 
       const payload = decodeValue(takeTimerPayload(turn, storedName));
       HandlerRun.complete(run, () => kind.timer!(new HandlerTurn(run, turn, listed), name, payload));
+      requireReserve(turn);
     },
   };
 }

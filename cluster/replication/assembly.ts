@@ -369,7 +369,11 @@ export class HostParts {
       awayBatchesKept: this.#o.awayBatchesKept,
     });
     const { wake } = this.#calls;
-    const reclaimer = new Reclaimer({ groups, bodies, checkpoints, compaction, clock, wake, fatal }, nextBatch - 1);
+    const isRoomLow = (): boolean => this.#o.isRoomLow?.(false) === true;
+    const reclaimer = new Reclaimer(
+      { groups, bodies, checkpoints, compaction, clock, wake, fatal, isRoomLow },
+      nextBatch - 1,
+    );
     return new BatchWriter({
       tree,
       store,

@@ -81,7 +81,7 @@ export class ApplicationWorld extends ClusterWorld {
         return handler();
       } catch (error) {
         const { code } = errorData(error);
-        const isRefusal = code.startsWith(applicationCodePrefix) || code === 'idReused';
+        const isRefusal = code.startsWith(applicationCodePrefix) || code === 'idReused' || code === 'storageFull';
         if (!isRefusal) this.fail(`a handler of ${kind.kind} "${key}"`, error);
         throw error;
       }

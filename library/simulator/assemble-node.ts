@@ -79,6 +79,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard }: Opened
     route: cluster.route,
     hasBody: (hash) => bodies.isExpected(hash),
     isStorageFull: (bringsBodies) => (bringsBodies ? guard.isLow() : guard.isFull()),
+    space: guard,
     needsFullNode: cluster.needsFullNode,
     mayReuseSlots: () => place.cluster.isMapless || cluster.mayReuseSlots(),
     mayTier: cluster.mayTier,

@@ -1,5 +1,6 @@
 /** The errors that the engine itself returns. Actors define their own. */
 import { OperationError, refused, tryLater } from '../base/errors.ts';
+import type { SpaceLimit } from '../store/space-guard.ts';
 
 /** @param what an actor or a shard */
 export const busy = (what: string): OperationError =>
@@ -65,8 +66,28 @@ export const bodyNotHere = (hash: string): OperationError =>
     fix: 'send the message again.',
   });
 
-export const storageFull = (): OperationError =>
-  tryLater('storageFull', { problem: "This node's disk is nearly full.", fix: 'free disk space, then try again.' });
+/** @param limit `peer`: this node has space, but the shard has no majority without a node that is full */
+export function storageFull(limit: SpaceLimit | 'peer' = 'disk'): OperationError {
+  if (limit === 'map') {
+    return tryLater('storageFull', {
+      problem: "This node's store has nearly reached store.mapBytesMax.",
+      fix: 'delete data, or raise store.mapBytesMax and restart the node.',
+    });
+  }
+  if (limit === 'peer') {
+    return tryLater('storageFull', {
+      problem: 'Another node is full, and this shard has no majority without it.',
+      fix: 'delete data, or run "ringpost cluster status", which names the node and its limit.',
+    });
+  }
+  return tryLater('storageFull', {
+    problem: "This node's disk is nearly full.",
+    fix: 'free disk space or delete data, then try again.',
+  });
+}
+
+export const isStorageFull = (error: unknown): boolean =>
+  error instanceof OperationError && error.code === 'storageFull';
 
 export const stopping = (): OperationError =>
   tryLater('stopping', { problem: 'This node is stopping.', fix: 'try again later, or use another node.' });

@@ -12,6 +12,7 @@ import type { ShardId } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
 import type { Random } from '../base/random.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
+import type { SpaceGuard } from '../store/space-guard.ts';
 import { Tiering } from '../tiering/tiering.ts';
 import { Activations } from './activations.ts';
 import type { ActorKind, ActorRef } from './actor.ts';
@@ -34,6 +35,7 @@ import { ShardTable, type ShardState } from './shard-state.ts';
 import { TermIndex } from './term-index.ts';
 import { Timers } from './timers.ts';
 import { type KindGate, TurnRunner } from './turn-runner.ts';
+import type { Shortage } from './turn.ts';
 import { withCommandSpan } from './turn-spans.ts';
 import { type EventListener, Watchers } from './watchers.ts';
 import { TimeRepair } from './time-repair.ts';
@@ -56,6 +58,8 @@ export interface EngineOptions {
   readonly hasBody: (hash: string) => boolean;
   /** True while the disk is too full for a command. Commands without bodies are accepted longer, and deletions always. */
   readonly isStorageFull: (bringsBodies: boolean) => boolean;
+  /** Tells which limit is reached, and whether the reserve is at stake. Default: the disk, and it is not. */
+  readonly space?: Pick<SpaceGuard, 'limit' | 'isExhausted' | 'isMapExhausted'> | undefined;
   /** True if the shard can commit only with a node whose disk is full. It then accepts only deletions. Default: false. */
   readonly needsFullNode?: (shard: ShardId) => boolean;
   /** Delays or refuses acknowledgements that need more than a majority. Default: a majority is enough. */
@@ -217,7 +221,9 @@ export class Engine {
   ask(request: CommandRequest, given: Settle): void {
     const settle = withCommandSpan(request, this.#o.shardCount, given);
     if (this.#isStopping) return settle({ ok: false, error: stopping().data });
-    if (this.#lacksSpaceFor(request)) return settle({ ok: false, error: storageFull().data });
+    if (this.#lacksSpaceFor(request)) {
+      return settle({ ok: false, error: storageFull(this.#spaceLimit(request.bodies.length > 0)).data });
+    }
     const unready = this.#kindRefusal(request.kind, true);
     if (unready !== null) return settle(unready);
     const { durability, kinds, shardCount } = this.#o;
@@ -316,6 +322,17 @@ export class Engine {
     return this.#o.isStorageFull(bringsBodies) || this.#o.needsFullNode?.(shard) === true;
   }
 
+  #spaceLimit(bringsBodies: boolean): Shortage['limit'] {
+    return this.#o.isStorageFull(bringsBodies) ? (this.#o.space?.limit() ?? 'disk') : 'peer';
+  }
+
+  #shortage(shard: ShardId): Shortage | null {
+    if (!this.#lacksSpace(shard, false)) return null;
+    const { space } = this.#o;
+    const isExhausted = space !== undefined && (space.isExhausted() || space.isMapExhausted());
+    return { limit: this.#spaceLimit(false), isExhausted };
+  }
+
   #served(shard: ShardId): void {
     this.#contained(() => {
       // A re-elected leader may have missed the terms of other leaders, so its in-memory state cannot be trusted.
@@ -373,6 +390,7 @@ export class Engine {
       hasBody,
       mayTier,
       lacksSpace: (shard) => this.#lacksSpace(shard, true),
+      spaceLimit: () => this.#spaceLimit(true),
       enqueue: (work) => this.#dispatcher.enqueue(work),
     });
   }
@@ -466,6 +484,7 @@ export class Engine {
       limits,
       hasBody,
       isLocated: (shard, hash) => this.tiering.isLocated(shard, hash),
+      shortage: (shard) => this.#shortage(shard),
       outbox: (activation, turn, bytesMax) => this.#channels.outgoing(activation, turn, bytesMax),
       timersSet: (activation, dueMs) => this.#timers.committed(activation.shard, dueMs),
       changed: (activation) => this.#watchers.changed(activation),

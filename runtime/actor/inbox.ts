@@ -17,7 +17,7 @@ import { keyspace, rowKey } from '../store/keys.ts';
 import type { StoreOp } from '../store/store.ts';
 import type { Activation } from './activation.ts';
 import type { BodyAttachment } from './actor.ts';
-import { isKindNotReady, isRowDamaged, noNotices, noticeDamaged, wrongShard } from './codes.ts';
+import { isKindNotReady, isRowDamaged, isStorageFull, noNotices, noticeDamaged, wrongShard } from './codes.ts';
 import { damagedNoticeKind } from './damaged-rows.ts';
 import { deadLetterEntry } from './dead-letters.ts';
 import { confirmNotice, type DurabilityGate } from './durability.ts';
@@ -160,7 +160,7 @@ export class Inbox {
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       span?.end(errorData(error).code);
-      if (isKindNotReady(error)) return undefined;
+      if (isKindNotReady(error) || isStorageFull(error)) return undefined;
       // Another node has the row: it is to lead, and takes the notice.
       if (isRowDamaged(error) && state.damaged(`a row of ${notice.kind} ${notice.key}`, error) !== 'gone')
         return undefined;

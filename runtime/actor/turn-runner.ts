@@ -24,7 +24,7 @@ import type { ShardLog } from './log.ts';
 import type { CommandId } from './request.ts';
 import type { ShardTable } from './shard-state.ts';
 import type { TermIndex } from './term-index.ts';
-import { ActorTurn, rowOf, runtimeRowVersion } from './turn.ts';
+import { ActorTurn, rowOf, runtimeRowVersion, type Shortage } from './turn.ts';
 import type { EventListener } from './watchers.ts';
 
 export interface TurnLimits {
@@ -58,6 +58,7 @@ export interface TurnRunnerOptions {
   readonly hasBody: (hash: string) => boolean;
   /** True if the shard has a location for the body, committed or not. */
   readonly isLocated: (shard: ShardId, hash: string) => boolean;
+  readonly shortage: (shard: ShardId) => Shortage | null;
   /** Returns the outbox rows of a turn and a callback that sends them after the commit. Throws if they exceed `bytesMax`. */
   readonly outbox: (activation: Activation, turn: Pick<ActorTurn, 'tells' | 'trace'>, bytesMax: number) => Outgoing;
   readonly timersSet: (activation: Activation, dueMs: readonly number[]) => void;
@@ -123,6 +124,7 @@ export class TurnRunner {
       commandId,
       newId: () => timeOrderedId(Math.floor(time.entryMs), random),
       rowsReadMax: limits.turnRowsReadMax,
+      shortage: this.#o.shortage,
     });
   }
 

@@ -8,6 +8,7 @@ import { RowFields } from '../codec/row-fields.ts';
 import { CorruptRowError, decodeRow, encodeRow, rowHeaderBytes } from '../codec/row.ts';
 import { joinKey, type KeyPart, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
+import type { SpaceLimit } from '../store/space-guard.ts';
 import type { StoredRow } from '../store/store.ts';
 import type { Activation } from './activation.ts';
 import type {
@@ -50,6 +51,14 @@ export function timerKeys(actor: TimedActor, name: string, dueMs: number): { byN
   };
 }
 
+/** The reason why a shard accepts only deletions. */
+export interface Shortage {
+  /** `peer`: the shard has no majority without another node that is full. */
+  readonly limit: SpaceLimit | 'peer';
+  /** True if the space that remains must be kept for deletions. */
+  readonly isExhausted: boolean;
+}
+
 export interface TurnOptions {
   readonly activation: Activation;
   readonly store: ReadableStore;
@@ -61,6 +70,7 @@ export interface TurnOptions {
   readonly commandId: CommandId | null;
   readonly newId: () => string;
   readonly rowsReadMax: number;
+  readonly shortage?: (shard: ShardId) => Shortage | null;
 }
 
 /** A written value that exists only as the bytes of its row. */
@@ -112,6 +122,7 @@ export class ActorTurn implements Turn {
   readonly #activation: Activation;
   readonly #store: ReadableStore;
   readonly #committed: LogIndex;
+  readonly #shortage: TurnOptions['shortage'];
   isContended = false;
   #rowsLeft: number;
   #readParts: readonly KeyPart[] | undefined;
@@ -123,6 +134,7 @@ export class ActorTurn implements Turn {
     this.#activation = options.activation;
     this.#store = options.store;
     this.#committed = options.committed;
+    this.#shortage = options.shortage;
     this.#rowsLeft = options.rowsReadMax;
     this.key = options.activation.key;
     this.timeMs = options.time.entryMs;
@@ -140,6 +152,11 @@ export class ActorTurn implements Turn {
   get hasChanges(): boolean {
     const { puts, timerRows, tells, holds, events } = this;
     return puts.size > 0 || timerRows.size > 0 || tells.length > 0 || holds.length > 0 || events.length > 0;
+  }
+
+  /** Returns null while the shard has space. It serves the kinds that judge a turn on a full disk by its changes. */
+  shortage(): Shortage | null {
+    return this.#shortage?.(this.#activation.shard) ?? null;
   }
 
   get rowsLeft(): number {

@@ -195,6 +195,7 @@ export async function openCore(given: CoreOptions): Promise<Core> {
       log,
       hasBody: (hash) => bodies.isExpected(hash),
       isStorageFull: (bringsBodies) => (bringsBodies ? guard.isLow() : guard.isFull()),
+      space: guard,
       clock,
       random,
       limits,

@@ -18,7 +18,7 @@ import type { Core } from './core.ts';
 import type { Inspection } from './core-target.ts';
 import type { Edges } from './edges.ts';
 import type { RuntimeMetrics } from './metrics.ts';
-import { spaceProblems } from './space-watch.ts';
+import { spaceProblemsAt } from './space-watch.ts';
 
 export interface NodeFacts {
   readonly node: string;
@@ -117,7 +117,7 @@ async function status(facts: NodeFacts, startedAtMs: number) {
 function problems({ core, edges, certificate, problems: others }: NodeFacts): NodeProblem[] {
   const found: NodeProblem[] = [];
   const { guard } = core;
-  const { low, full } = spaceProblems;
+  const { low, full } = spaceProblemsAt(guard.limit());
   if (guard.isLow()) found.push({ code: 'lowSpace', what: `${low.effect}: ${guard.describe()}`, cure: low.fix });
   if (guard.isFull()) found.push({ code: 'diskFull', what: full.effect, cure: full.fix });
   const inMemory = inMemoryWarning(core.directory.path);

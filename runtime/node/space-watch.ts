@@ -1,11 +1,11 @@
 /** Checks free space every second, refills the reserves, and reports each change to the log, the readiness and the edges. */
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../observe/logger.ts';
-import type { SpaceGuard } from '../store/space-guard.ts';
+import type { SpaceGuard, SpaceLimit } from '../store/space-guard.ts';
 import type { Topic } from './core-target.ts';
 
 export interface SpaceWatchOptions {
-  readonly guard: Pick<SpaceGuard, 'isLow' | 'isFull' | 'describe'>;
+  readonly guard: Pick<SpaceGuard, 'isLow' | 'isFull' | 'limit' | 'describe'>;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'info' | 'warn' | 'error'>;
   readonly refill: () => void;
@@ -30,26 +30,41 @@ export const spaceProblems = {
   },
 } as const;
 
+const mapFix = 'delete data, or raise store.mapBytesMax and restart the node';
+const mapProblems = {
+  low: { effect: spaceProblems.low.effect, fix: mapFix },
+  full: {
+    effect:
+      'the store has reached store.mapBytesMax: the node accepts only deletions, and stops replicating while other nodes have a majority',
+    fix: `${mapFix}. A node that has stopped replicating receives no deletions, so run "ringpost rebuild" after them`,
+  },
+} as const;
+
+export const spaceProblemsAt = (limit: SpaceLimit): typeof spaceProblems | typeof mapProblems =>
+  limit === 'map' ? mapProblems : spaceProblems;
+
 export function watchSpace(options: SpaceWatchOptions): { readonly topic: Topic; readonly end: () => void } {
   const { guard, clock, log, refill, report } = options;
   const publishers = new Set<(value: unknown) => void>();
   let level: Level = 'enough';
+  let limit: SpaceLimit = 'disk';
   let cancel: (() => void) | undefined;
   const changed = (): void => {
     if (level === 'enough') {
       log.info({ space: level }, guard.describe());
       report(null);
     } else {
-      const { effect, fix } = spaceProblems[level];
+      const { effect, fix } = spaceProblemsAt(limit)[level];
       log[level === 'full' ? 'error' : 'warn']({ space: level }, `${effect} (${guard.describe()}). Fix: ${fix}.`);
       report(level === 'full' ? `${effect} (${guard.describe()})` : guard.describe());
     }
     for (const publish of publishers) publish(level !== 'enough');
   };
   const check = (): void => {
-    const before = level;
+    const before = { level, limit };
     level = guard.isFull() ? 'full' : guard.isLow() ? 'low' : 'enough';
-    if (level !== before) changed();
+    limit = guard.limit();
+    if (level !== before.level || limit !== before.limit) changed();
     cancel = clock.after(checkMs, () => {
       refill();
       check();

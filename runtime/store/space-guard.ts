@@ -23,6 +23,9 @@ export interface SpaceGuardOptions {
   readonly fillMax?: number;
 }
 
+/** `disk`: the free space of the file system. `map`: `store.mapBytesMax`. */
+export type SpaceLimit = 'disk' | 'map';
+
 const freeBytesMinDefault = 256 * 1024 * 1024;
 const fillMaxDefault = 0.9;
 /** How old a look at the disk may be. */
@@ -70,14 +73,7 @@ export class SpaceGuard {
   /** Whether no more mail should be taken, nor anything else that is large. */
   isLow(): boolean {
     this.#lookIfDue();
-    const margin = this.#wasLow ? recovery : 1;
-    // Between the two bounds there is room for what is small and makes more.
-    const aboveFull = this.#freeBytesMin * floorPart * (this.#wasLow ? aboveFloor.again : aboveFloor.low);
-    this.#wasLow =
-      this.#isBlocked ||
-      this.#freeBytes < aboveFull ||
-      this.#roomBytes < this.#freeBytesMin * margin ||
-      this.#fill > this.#fillMax / margin;
+    this.#wasLow = this.#isDiskLow || this.#isMapLow;
     return this.#wasLow;
   }
 
@@ -86,7 +82,19 @@ export class SpaceGuard {
     this.#lookIfDue();
     const limitBytes = this.#freeBytesMin * floorPart * (this.#wasFull ? fullRecovery : 1);
     this.#wasFull = this.#freeBytes + this.#safelyReusableBytes < limitBytes;
-    return this.#wasFull || this.#isBlocked || 1 - this.#fill < (1 - this.#fillMax) * floorPart;
+    return this.#wasFull || this.#isBlocked || this.#isMapFull;
+  }
+
+  /** Returns the limit that causes the present step. If both do, it is the disk, without which a larger map is of no use. */
+  limit(): SpaceLimit {
+    if (this.isFull()) return this.#wasFull || this.#isBlocked ? 'disk' : 'map';
+    return this.#isMapLow && !this.#isDiskLow ? 'map' : 'disk';
+  }
+
+  /** True if the store has used up the margin between `isFull` and `store.mapBytesMax`. */
+  isMapExhausted(): boolean {
+    this.#lookIfDue();
+    return this.#fill >= 1;
   }
 
   /** True if the little space that remains, including the reserve, must be kept for deletions. */
@@ -100,7 +108,8 @@ export class SpaceGuard {
 
   /** One line for operators, e.g. `disk space is low: 120 MiB free (minimum 256 MiB), store map 3 % full (maximum 90 %)`. */
   describe(): string {
-    const verdict = this.isLow() ? 'disk space is low' : 'disk space is sufficient';
+    const shortage = this.limit() === 'map' ? 'the store is near store.mapBytesMax' : 'disk space is low';
+    const verdict = this.isLow() ? shortage : 'disk space is sufficient';
     if (this.#sample === undefined) return `${verdict}: the file system does not report free space`;
     const free = `${toMiB(this.#roomBytes)} MiB free (minimum ${toMiB(this.#freeBytesMin)} MiB)`;
     return `${verdict}: ${free}, store map ${toPercent(this.#fill)} % full (maximum ${toPercent(this.#fillMax)} %)`;
@@ -117,6 +126,21 @@ export class SpaceGuard {
       // A file system that does not answer is no place to promise anything on: low, until it does.
       this.#sample = undefined;
     }
+  }
+
+  get #isDiskLow(): boolean {
+    const margin = this.#wasLow ? recovery : 1;
+    // Between the two bounds there is room for what is small and makes more.
+    const aboveFull = this.#freeBytesMin * floorPart * (this.#wasLow ? aboveFloor.again : aboveFloor.low);
+    return this.#isBlocked || this.#freeBytes < aboveFull || this.#roomBytes < this.#freeBytesMin * margin;
+  }
+
+  get #isMapLow(): boolean {
+    return this.#fill > this.#fillMax / (this.#wasLow ? recovery : 1);
+  }
+
+  get #isMapFull(): boolean {
+    return 1 - this.#fill < (1 - this.#fillMax) * floorPart;
   }
 
   /** Of the file system. */

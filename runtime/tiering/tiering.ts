@@ -39,6 +39,7 @@ export interface TieringOptions extends ShardTieringOptions {
   readonly mayTier: () => boolean;
   /** True if the disk is too full for new bodies. */
   readonly lacksSpace: (shard: ShardId) => boolean;
+  readonly spaceLimit: () => Parameters<typeof storageFull>[0];
   /** Runs the work in a loop turn of the dispatcher. */
   readonly enqueue: (work: () => void) => void;
 }
@@ -180,7 +181,7 @@ export class Tiering implements TieringCalls {
 
   recall(shard: number, hash: string, bytes: Uint8Array): Promise<void> {
     return this.#runConfirmed(shard, (tiering) => {
-      if (this.#o.lacksSpace(tiering.shard.shard)) throw storageFull();
+      if (this.#o.lacksSpace(tiering.shard.shard)) throw storageFull(this.#o.spaceLimit());
       // Followers would reject the entry, which would stop the shard.
       if (bodyHash(bytes) !== hash) throw badTieringCall('bytes');
       tiering.recall(hash, bytes);

@@ -262,20 +262,21 @@ void test('a slow claim is repeated, so that it does not use up an attempt', asy
   assert.equal(world.calls.length, 1);
 });
 
-void test('a result outlasts a full disk', async () => {
+void test('a result that needs space outlasts a full disk', async () => {
+  const receipt = 'paid'.repeat(1_000);
   const answer = Promise.withResolvers<string>();
   let isFull = false;
   const world = await shop({ run: () => answer.promise }, { isStorageFull: () => isFull });
   world.startRunner();
   const key = await world.place();
   isFull = true;
-  answer.resolve('paid');
+  answer.resolve(receipt);
   await world.pass(10_000, 6);
   assert.deepEqual(await world.seen(), []);
 
   isFull = false;
   await world.pass(1_000);
-  assert.deepEqual(await world.seen(), [['paid', 5, key]]);
+  assert.deepEqual(await world.seen(), [[receipt, 5, key]]);
   assert.equal(world.calls.length, 1);
 });
 

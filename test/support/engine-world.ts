@@ -67,6 +67,7 @@ export async function engineWorld(
     readonly mayIndex?: () => boolean;
     readonly limits?: Partial<Limits>;
     readonly isStorageFull?: (bringsBodies: boolean) => boolean;
+    readonly space?: EngineOptions['space'];
   } = {},
 ): Promise<EngineWorld> {
   const clock = options.clock ?? new FakeClock();
@@ -105,6 +106,7 @@ export async function engineWorld(
     log,
     hasBody: (hash) => bodies.isExpected(hash),
     isStorageFull: options.isStorageFull ?? (() => false),
+    space: options.space,
     clock,
     random,
     limits: bounds,

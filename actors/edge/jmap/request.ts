@@ -217,7 +217,7 @@ export function methodErrorOf({ bug }: JmapServices, error: unknown, mayHaveChan
     return new JmapError('accountNotFound', 'The account does not exist, or is not shared with you.');
   if (code === 'internal') bug('JMAP method', error);
   if (code === 'storageFull') {
-    const full = `The server's disk is nearly full (${code}). Ask an administrator to free disk space, then try again.`;
+    const full = `The server's storage is nearly full (${code}). Ask an administrator to make space, then try again.`;
     return mayHaveChanged ? partialFail(full) : new JmapError('serverUnavailable', full);
   }
   if (transient && mayHaveChanged) return partialFail(`The call was interrupted (${code}).`);

@@ -73,8 +73,8 @@ function memberProblems(member: MemberFact, up: readonly MemberFact[], { report 
   if (health === null) {
     // The cluster map has this fact too, but a few seconds later and without figures.
     if (report.map?.nodes.find((node) => node.id === id)?.isRoomLow === true) {
-      const fix = `on ${id}, free up space on the disk of the data directory, or lower store.freeBytesMin`;
-      found.push(nodeProblem('lowSpace', id, `${id}: disk space is low, so the node rejects new data`, fix));
+      const fix = `run "ringpost status" on ${id}, which tells whether store.freeBytesMin or store.mapBytesMax is reached`;
+      found.push(nodeProblem('lowSpace', id, `${id}: space is low, so the node rejects new data`, fix));
     }
     return found;
   }

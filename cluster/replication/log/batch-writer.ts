@@ -239,6 +239,7 @@ export class BatchWriter {
     reclaimer.batchMade(
       batch,
       swept.some(({ key }) => isBodyBytes(key)),
+      taken.entries.length > 0,
     );
     return { ops: [...direct, ...deletes, ...rows], taken, compacted: upTo };
   }

@@ -8,6 +8,8 @@
  *
  * The same timer trims the log after a burst. A checkpoint covers thousands of batches, and only later batches would delete them.
  *
+ * While space is low, it also checkpoints and expires all entries, because they hold the values of rows that were deleted since.
+ *
  * Leaves to others: which entries must stay (`compaction.ts`), and which bodies (`runtime/store/bodies.ts`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -36,6 +38,7 @@ export interface ReclaimerOptions {
   readonly checkpoints: Checkpoints;
   readonly compaction: Compaction;
   readonly clock: Clock;
+  readonly isRoomLow: () => boolean;
   /** Called when a write may be due. */
   readonly wake: () => void;
   readonly fatal: (error: unknown) => void;
@@ -49,6 +52,8 @@ export class Reclaimer {
   #agedBatch = 0;
   /** The last batch that deleted a body. */
   #deletingBatch = 0;
+  /** The last batch with log entries. */
+  #entryBatch: number;
   #isSweeping = false;
   #isStopped = false;
   #cancelRound: (() => void) | undefined;
@@ -56,6 +61,7 @@ export class Reclaimer {
   constructor(options: ReclaimerOptions, lastBatch: number) {
     this.#o = options;
     this.#lastBatch = lastBatch;
+    this.#entryBatch = lastBatch;
     options.bodies.watchLoads(() => {
       if (this.wantsBatch) options.wake();
     });
@@ -70,7 +76,8 @@ export class Reclaimer {
     return this.#isSweeping && !bodies.isLoading;
   }
 
-  batchMade(batch: number, deletesBody: boolean): void {
+  batchMade(batch: number, deletesBody: boolean, hasEntries: boolean): void {
+    if (hasEntries) this.#entryBatch = batch;
     this.#lastBatch = batch;
     if (deletesBody) this.#deletingBatch = batch;
     // Expired entries release their bodies, which are then swept without waiting for the next round.
@@ -81,7 +88,9 @@ export class Reclaimer {
   watch(): void {
     const { bodies, checkpoints, compaction, clock, fatal } = this.#o;
     if (this.#cancelRound !== undefined || this.#isStopped) return;
-    if (!bodies.mayHaveGarbage() && this.#deletingBatch <= checkpoints.appliedBatch && !compaction.hasSurplus) return;
+    const hasGarbage =
+      bodies.mayHaveGarbage() || this.#deletingBatch > checkpoints.appliedBatch || compaction.hasSurplus;
+    if (!hasGarbage && !this.#needsSpaceOfLog) return;
     this.#agedBatch = this.#lastBatch;
     this.#cancelRound = clock.after(roundMs, () => {
       this.#cancelRound = undefined;
@@ -155,12 +164,17 @@ export class Reclaimer {
     this.#cancelRound?.();
   }
 
+  get #needsSpaceOfLog(): boolean {
+    return this.#o.compaction.hasBatchUpTo(this.#entryBatch) && this.#o.isRoomLow();
+  }
+
   /** @returns true if the batches up to `batch` have to be checkpointed */
   #round(batch: number): boolean {
     const { bodies, checkpoints, compaction, wake } = this.#o;
     const heldBytes = bodies.bytesHeldOnlyByLog(lookupsMax);
-    if (heldBytes > 0) compaction.expire(batch, heldBytes);
-    const needsCheckpoint = heldBytes > 0 || this.#deletingBatch > checkpoints.appliedBatch;
+    const expires = heldBytes > 0 || this.#needsSpaceOfLog;
+    if (expires) compaction.expire(batch, heldBytes);
+    const needsCheckpoint = expires || this.#deletingBatch > checkpoints.appliedBatch;
     if (needsCheckpoint) checkpoints.request(batch);
     this.#isSweeping = true;
     wake();

@@ -152,3 +152,18 @@ void test('space guard: free pages keep a disk from being full only while the re
   assert.deepEqual(levels(0, 200, 15), [true, true, true]);
   assert.deepEqual(levels(1000, 0, 32, true), [true, true, true]);
 });
+
+void test('space guard: it names the limit that is reached, and the disk if both are', () => {
+  const { disk, pass, guard } = guardedDisk();
+  const stateAt = (sizeMiB: number, freeMiB: number) => {
+    Object.assign(disk, { sizeBytes: sizeMiB * MiB, freeBytes: freeMiB * MiB });
+    pass(1_000);
+    return { isFull: guard.isFull(), limit: guard.limit(), isMapExhausted: guard.isMapExhausted() };
+  };
+
+  assert.deepEqual(stateAt(9_100, 1_000), { isFull: false, limit: 'map', isMapExhausted: false });
+  assert.match(guard.describe(), /^the store is near store\.mapBytesMax: 1000 MiB free/);
+  assert.deepEqual(stateAt(9_800, 200), { isFull: true, limit: 'map', isMapExhausted: false });
+  assert.deepEqual(stateAt(10_000, 10), { isFull: true, limit: 'disk', isMapExhausted: true });
+  assert.deepEqual(stateAt(100, 200), { isFull: false, limit: 'disk', isMapExhausted: false });
+});

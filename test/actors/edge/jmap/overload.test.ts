@@ -117,5 +117,5 @@ void test('a full disk is named, with its fix', async (t) => {
   t.mock.method(core, 'ask', () => Promise.reject(storageFull()));
   const [response] = await ann.request(['Email/set', { accountId: ann.accountId, destroy: ['a'] }, 'a']);
   assert.equal(response![1].type, 'serverPartialFail');
-  assert.match(response![1].description, /disk is nearly full \(storageFull\).*free disk space/);
+  assert.match(response![1].description, /storage is nearly full \(storageFull\).*make space/);
 });
