@@ -2,6 +2,7 @@
  * All configuration keys of a node, collected from the subsystems in the order in which `ringpost config describe` prints them.
  * Importing this file has no side effects.
  */
+import type { AskListener } from '../cluster/node/twin-watch.ts';
 import { clientServicesOf, type NodeOffer } from '../actors/base/config/client-services.ts';
 import { courierConfig } from '../actors/base/config/courier.ts';
 import { balancerConfig, limitsConfig, ownOriginOf } from '../actors/base/config/config.ts';
@@ -57,6 +58,10 @@ const parts = [
 export type Config = ConfigOf<typeof parts>;
 
 export const configSchema: ConfigSchema<Config> = schemaOfParts(parts);
+
+/** Loads the SMTP client only for a node that has moved. */
+export const askListener: AskListener = async (...given) =>
+  await (await import('../actors/edge/smtp/twin-question.ts')).askTwinBySmtp(...given);
 
 export function announcedListeners(config: Config): AnnouncedListeners {
   const { smtp, http, https, courier } = config;

@@ -24,7 +24,7 @@ import { drainProgress } from '../runtime/lifecycle/drain-progress.ts';
 import { exitOnFatalError } from '../runtime/lifecycle/node-process.ts';
 import type { NodeOptions } from '../runtime/node/node.ts';
 import { RestingHeap } from '../runtime/threads/resting-heap.ts';
-import { announcedListeners, type Config } from './config.ts';
+import { announcedListeners, askListener, type Config } from './config.ts';
 import { features, kinds, hintedKinds } from './kinds.ts';
 import { kpisOf } from './kpis.ts';
 import type { NodeLogs } from './logs.ts';
@@ -183,6 +183,7 @@ function plainOptionsOf({ loaded, storeKey, version, log, edges, setUp }: NodePa
     isDefaultListen: isDefaultMeshListen(loaded),
     listeners: clientListeners(config),
     announced: announcedListeners(config),
+    askListener,
     sharedListeners: sharedListenersOf(config),
     certificateUse: certificateUseOf(config),
     traffic: () => readTraffic(edges),

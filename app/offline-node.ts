@@ -13,7 +13,7 @@ import { exitOnFatalError } from '../runtime/lifecycle/node-process.ts';
 import { openLogger } from '../runtime/observe/logger.ts';
 import type { StoreKey } from '../runtime/store/sealing/store-key.ts';
 import type { CoreApi } from '../runtime/threads/core-api.ts';
-import { announcedListeners, type Config, configSchema } from './config.ts';
+import { announcedListeners, askListener, type Config, configSchema } from './config.ts';
 import { features, kinds, hintedKinds } from './kinds.ts';
 import { metrics } from './metrics.ts';
 import { holdings, permissionCatalogue, settingCatalogue } from './catalogues.ts';
@@ -58,6 +58,7 @@ async function withOfflineNode(
     services: [],
     isDefaultListen: false,
     announced: announcedListeners(config),
+    askListener,
     certificateUse: certificateUseOf(config),
     setUp: async (given) => void (core = given),
     fatal: (error) => exitOnFatalError(log, error),

@@ -73,7 +73,10 @@ export async function openMarks(store: Pick<Store, 'get' | 'write'>, random: Ran
 /** Whether this disk was started before. */
 export const hasMarks = (store: Pick<Store, 'has'>): boolean => store.has(marksKey);
 
-function readMarks(store: Pick<Store, 'get'>): { readonly incarnation: number; readonly marks: readonly Mark[] } {
+export function readMarks(store: Pick<Store, 'get'>): {
+  readonly incarnation: number;
+  readonly marks: readonly Mark[];
+} {
   const bytes = store.get(marksKey);
   if (bytes === undefined) return { incarnation: 0, marks: [] };
   try {

@@ -1,4 +1,5 @@
 /** Operating errors of node identity and joining. */
+import { join } from 'node:path';
 import { isStandalone } from '../../runtime/base/embedding.ts';
 import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 import type { Application } from '../../runtime/store/data-header-file.ts';
@@ -205,4 +206,12 @@ export const notAdmittedAsStandby = (address: string): OperationError =>
   refused('otherRole', {
     problem: `${address} did not admit this node as a standby: its version does not support standby nodes.`,
     fix: 'upgrade all nodes, then run this command again.',
+  });
+
+export const directoryIsCopy = (directory: string, node: string, evidence: string): OperationError =>
+  refused('nodeIsCopy', {
+    problem: `${directory} is a copy of node ${node}, whose original was found running: ${evidence}.`,
+    fix:
+      'to use it as a test system, run "ringpost cluster fork". To move the node, stop the original and copy its directory again. ' +
+      `If the original is permanently lost, delete ${join(directory, 'copy-of.json')}.`,
   });

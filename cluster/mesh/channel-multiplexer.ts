@@ -15,6 +15,8 @@ export const channel = {
   notices: 3,
   /** `gossip/`: hints only. */
   gossip: 4,
+  /** `twin-guard.ts`. Only to a peer whose hello has `movedMs`. */
+  twins: 5,
 } as const;
 
 export type Channel = (typeof channel)[keyof typeof channel];

@@ -64,6 +64,24 @@ export const linkRefusals = {
       problem: `The address of another node leads to ${node} itself, or a second process runs under that name.`,
       fix: 'check mesh.advertise, and stop any second process.',
     }),
+  /** The answer to a node that asks at a former address and reaches itself. It is no fault. */
+  sameProcess: (node: string): LinkRefusal =>
+    refusal('sameProcess', { problem: `That address leads to ${node} itself.`, fix: 'nothing needs to be done.' }),
+  identityInUse: (node: string): LinkRefusal =>
+    refusal('identityInUse', {
+      problem: `Another process of ${node} is still connected, so one of the two may run on a cloned machine.`,
+      fix: `if ${node} has just restarted, wait a few seconds. Otherwise stop the copy.`,
+    }),
+  nodeIsCopy: (node: string): LinkRefusal =>
+    refusal('nodeIsCopy', {
+      problem: `A process on a copy of the disk of ${node} was refused, because the original is running.`,
+      fix: 'stop the copy. To keep it as a test system, run "ringpost cluster fork" on it.',
+    }),
+  moveUnconfirmed: (node: string): LinkRefusal =>
+    refusal('moveUnconfirmed', {
+      problem: `${node} has started at another place, and is accepted unless it still runs at the former one.`,
+      fix: 'wait a few seconds.',
+    }),
   nodeRemoved: (node: string): LinkRefusal =>
     refusal('nodeRemoved', {
       problem: `${node} was removed from the cluster.`,

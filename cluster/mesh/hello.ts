@@ -23,6 +23,8 @@ export interface Hello {
   /** Where others find its mesh, `host:port`. */
   readonly address: string;
   readonly version: string;
+  /** The time since its disk first started at this place, or null if it has not moved lately. Absent before 0.4.0. */
+  readonly movedMs?: number | null;
   /** Drawn by whoever dials: the three lanes of a link bear the same. */
   readonly linkId: string;
   readonly lane: Lane;
@@ -92,7 +94,8 @@ export function encodeHandshake(said: Handshake): readonly unknown[] {
       const { protocol, features, clusterId, generation, node, incarnation, marks, address, version } = said.hello;
       const list = marks.map(({ number, nonce }) => [number, nonce]);
       const facts = [protocol, features, clusterId, generation, node, incarnation, list, address, version];
-      return [said.kind, ...facts, said.hello.linkId, said.hello.lane];
+      const { linkId, lane, movedMs } = said.hello;
+      return [said.kind, ...facts, linkId, lane, ...(movedMs === undefined ? [] : [movedMs])];
     }
     case 'ready':
       return ['ready'];
@@ -141,6 +144,7 @@ function decodeRefusal([code, message, fix]: readonly unknown[]): LinkRefusal {
 
 function decodeHello(fields: readonly unknown[], marksMax: number): Hello {
   const [protocol, features, clusterId, generation, node, incarnation, marks, address, version, linkId, lane] = fields;
+  const movedMs = fields[11];
   const [min, max] = list(protocol, 'protocol', 2);
   if (lane !== 'control' && lane !== 'log' && lane !== 'bulk')
     throw new MalformedHelloError('the stream name is unknown');
@@ -159,6 +163,7 @@ function decodeHello(fields: readonly unknown[], marksMax: number): Hello {
     version: text(version, 'version', nameMax),
     linkId: text(linkId, 'link id', nameMax),
     lane,
+    ...(movedMs === null || (typeof movedMs === 'number' && movedMs >= 0) ? { movedMs } : {}),
   };
 }
 
@@ -173,7 +178,7 @@ function whole(value: unknown, name: string): number {
 }
 
 /** Operators see these strings, so they must not contain terminal control characters. */
-const isPrintable = (value: unknown, lengthMax: number): value is string =>
+export const isPrintable = (value: unknown, lengthMax: number): value is string =>
   typeof value === 'string' && value.length <= lengthMax && !/[\x00-\x1f\x7f-\x9f]/.test(value);
 
 function text(value: unknown, name: string, lengthMax: number): string {

@@ -21,7 +21,8 @@ export interface LinkAcceptorOptions {
   readonly settings: MeshSettings;
   readonly clock: Clock;
   hello(lane: Lane, linkId: string): Hello;
-  judge(hello: Hello, certificateName: string): LinkRefusal | null;
+  /** @param from the address of a peer that wants a link, and does not only knock */
+  judge(hello: Hello, certificateName: string, from?: string): LinkRefusal | null;
   linked(greeted: Greeted): void;
   knocked(hello: Hello): void;
   /** @param by whose verdict it is */
@@ -96,7 +97,7 @@ export class LinkAcceptor {
     if (said.kind !== 'hello' && said.kind !== 'knock') {
       return this.#refuse(arrival, linkRefusals.badHello(certificateName, 'expected a hello'));
     }
-    const refusal = judge(said.hello, certificateName);
+    const refusal = judge(said.hello, certificateName, said.kind === 'hello' ? arrival.address : undefined);
     if (refusal !== null) return this.#refuse(arrival, refusal);
     const isOurs = said.kind === 'knock' ? self < said.hello.node : said.hello.node < self;
     if (!isOurs) return this.#refuse(arrival, linkRefusals.badHello(certificateName, 'the wrong side opened the link'));

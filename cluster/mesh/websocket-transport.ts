@@ -1,8 +1,8 @@
 /**
  * `Transport` over WebSockets and mutual TLS, with three sockets for each pair of nodes.
  *
- * Guarantees: those of `transport.ts`. The node with the smaller name dials. A newer link replaces the old one (`unlinked`,
- * then `linked`). A peer that sends malformed data, stops reading or stalls loses only its own link. No callback runs after
+ * Guarantees: those of `transport.ts`. The node with the smaller name dials. A newer link that `twins` allows
+ * replaces the old one (`unlinked`, then `linked`). A peer that sends malformed data, stops reading or stalls loses only its own link. No callback runs after
  * `close`.
  * Leaves to others: the list of peers (`peersAre`), the WebSocket itself (`lane-socket.ts`), address hints
  * (`../membership/gossip/`).
@@ -16,7 +16,7 @@ import type { Random } from '../../runtime/base/random.ts';
 import { waitAtMost } from '../../runtime/base/waiting.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import { LinkAcceptor } from './link-acceptor.ts';
-import type { Place } from './addresses.ts';
+import { parseAddress, type Place } from './addresses.ts';
 import type { LinkRefusal } from './codes.ts';
 import { DialAttempt, type DialOutcome } from './dial-attempt.ts';
 import { Dialler } from './dialler.ts';
@@ -32,6 +32,7 @@ import { type MeshSettings, meshSettings } from './settings.ts';
 import { clientContext, isOfCluster, type MeshIdentity } from './tls.ts';
 import { MeshEventReporter } from './mesh-event-reporter.ts';
 import type { Frame, Lane, Transport, TransportEvents } from './transport.ts';
+import type { TwinGuard } from './twin-guard.ts';
 
 export interface WebSocketTransportOptions {
   /** Asked anew for each hello; the name never changes. Marks may be more than a hello tells. */
@@ -44,6 +45,8 @@ export interface WebSocketTransportOptions {
   known(node: NodeId): PeerRecord | null;
   /** The features that this node announces in its hello. */
   readonly features: readonly string[];
+  /** Judges each hello. Without it, `judgeHello` does. */
+  twins?(): Pick<TwinGuard, 'judge'>;
   /** Null: nobody can join here now. */
   join?(): Join | null;
   readonly clock: Clock;
@@ -100,7 +103,7 @@ export class WebSocketTransport implements Transport {
       settings: this.#settings,
       clock: options.clock,
       hello: (lane, linkId) => this.#hello(lane, linkId),
-      judge: (hello, certificateName) => this.#judge(hello, certificateName),
+      judge: (hello, certificateName, from) => this.#judge(hello, certificateName, from),
       linked: (greeted) => this.#linked(greeted),
       knocked: (hello) => this.#knocked(hello),
       refused: (node, address, refusal, by) => this.#refused(node, address, refusal, by),
@@ -186,6 +189,18 @@ export class WebSocketTransport implements Transport {
     return this.#linkOf(peer)?.hello ?? null;
   }
 
+  /** Knocks at an address under this node's own name. A twin answers with a refusal. Resolves to null after `msMax`. */
+  async askSelfAt(address: string, movedMs: number, msMax: number): Promise<DialOutcome | null> {
+    const { clock } = this.#options;
+    const answer = Promise.withResolvers<DialOutcome | null>();
+    // Usually nothing listens there, and that is found out without preparing TLS.
+    let attempt = probe(address, clock, msMax, (isRefused) => {
+      if (isRefused || this.#isClosed) answer.resolve(null);
+      else attempt = this.#attempt(this.#self, address, true, answer.resolve, { movedMs });
+    });
+    return await waitAtMost(clock, msMax, answer.promise).finally(() => attempt.cancel());
+  }
+
   links(): LinkView[] {
     return [...this.#peers.values()].map((peer) => viewOf(peer, this.#refusals.lastOf(peer.node)));
   }
@@ -227,7 +242,7 @@ export class WebSocketTransport implements Transport {
       random,
       addresses: () => peer.addresses(),
       elsewhere: () => peer.elsewhere(),
-      attempt: (address, isKnock, done) => this.#attempt(peer, address, isKnock, done),
+      attempt: (address, isKnock, done) => this.#attempt(node, address, isKnock, done),
       probe: (address, done) => probe(address, clock, this.#settings.probeMsMax, done),
       linked: ({ greeted }) => this.#linked(greeted),
       nobodyListens: () => this.#told.tell((events) => events.linkRefused?.(node)),
@@ -235,16 +250,22 @@ export class WebSocketTransport implements Transport {
     });
   }
 
-  #attempt(peer: Peer, address: string, isKnock: boolean, done: (outcome: DialOutcome) => void): DialAttempt {
+  #attempt(
+    peer: NodeId,
+    address: string,
+    isKnock: boolean,
+    done: (outcome: DialOutcome) => void,
+    told?: Pick<Hello, 'movedMs'>,
+  ): DialAttempt {
     const linkId = randomText(this.#options.random, 16);
     const options = {
-      peer: peer.node,
+      peer,
       address,
       context: (this.#context ??= clientContext(this.#options.identity())),
       settings: this.#settings,
       clock: this.#options.clock,
       isOfCluster: (socket: TLSSocket) => this.#isOfCluster(socket),
-      hello: (lane: Lane) => this.#hello(lane, linkId),
+      hello: (lane: Lane) => ({ ...this.#hello(lane, linkId), ...told }),
       judge: (hello: Hello, name: string) => this.#judge(hello, name),
       done,
     };
@@ -263,31 +284,40 @@ export class WebSocketTransport implements Transport {
     return { ...own, marks, protocol: ownProtocol, features: this.#options.features, linkId, lane };
   }
 
-  #judge(hello: Hello, certificateName: string): LinkRefusal | null {
-    const { own, known } = this.#options;
+  #judge(hello: Hello, certificateName: string, from?: string): LinkRefusal | null {
+    const { own, known, twins } = this.#options;
     const seen = this.#seen.peek(hello.node) ?? null;
     const facts = { ...own(), protocol: ownProtocol };
-    return judgeHello(facts, hello, { certificateName, record: known(hello.node), seen });
+    const ofPeer = { certificateName, record: known(hello.node), seen };
+    if (twins === undefined) return judgeHello(facts, hello, ofPeer);
+
+    const link = this.#linkOf(hello.node);
+    const isFromElsewhere = from !== undefined && parseAddress(from)?.host !== parseAddress(link?.address ?? '')?.host;
+    return twins().judge(facts, hello, ofPeer, link && { hello: link.hello, isFromElsewhere });
   }
 
   #failed(peer: Peer, address: string, outcome: DialOutcome): void {
     // Others are expected where it only may be.
     const isOther = outcome.kind === 'refused' && outcome.refusal.code === 'wrongName';
-    const isExpected = isOther && !peer.addresses().includes(address);
-    if (outcome.kind === 'refused' && !isExpected) this.#refused(peer.node, address, outcome.refusal, outcome.by);
+    const isElsewhere = !peer.addresses().includes(address);
+    if (outcome.kind === 'refused' && !(isOther && isElsewhere)) {
+      // A seed may lead to a clone of the peer, which takes this node for the copy.
+      const isDoubtful = isElsewhere && ['diskOlder', 'nodeIsCopy'].includes(outcome.refusal.code);
+      this.#refused(peer.node, address, outcome.refusal, outcome.by, isDoubtful);
+    }
     peer.lastFailure = failureOf(address, outcome);
     this.#options.log.debug({ peer: peer.node }, `cannot connect to ${peer.node}: ${peer.lastFailure}`);
     if (!peer.isListed) this.#forgetGuest(peer);
   }
 
-  #refused(of: string, address: string, refusal: LinkRefusal, by: PeerRefusal['by']): void {
-    if (this.#isClosed) return;
+  #refused(of: string, address: string, refusal: LinkRefusal, by: PeerRefusal['by'], isDoubtful = false): void {
+    if (this.#isClosed || refusal.code === 'sameProcess') return;
     const { clock, log, refused } = this.#options;
     if (this.#refusals.note(of, refusal, by, clock.nowMs())) {
       const said = by === 'us' ? 'rejected a link with' : 'link rejected by';
       log.warn({ peer: of, address, code: refusal.code }, `${said} ${of}: ${refusal.text}`);
     }
-    refused?.(this.#refusals.lastOf(of)!);
+    if (!isDoubtful) refused?.(this.#refusals.lastOf(of)!);
   }
 
   #linked(greeted: Greeted): void {

@@ -70,7 +70,11 @@ export function composeNode<Settings>(application: NodeApplication<Settings>): C
     },
     beforeEdges: () => leadersFound(member!.cluster, clock),
     watchCutOff: (tell) => watchCutOff(member!.cluster, clock, tell),
-    problems: () => [...services.problems(), ...durabilityProblems(member!.cluster.host.regionGate.closedShards)],
+    problems: () => [
+      ...services.problems(),
+      ...member!.twins.problems(),
+      ...durabilityProblems(member!.cluster.host.regionGate.closedShards),
+    ],
     warnings: services.warnings,
     async busy() {
       const silent = await member!.cluster.hints.receiveSent();

@@ -19,6 +19,9 @@ export interface EvictionDetectorOptions {
   readonly remembered: () => readonly MemberAddress[];
   /** True if a quorum has recorded this start. */
   readonly isAccepted: () => boolean;
+  readonly isLinked: (peer: NodeId) => boolean;
+  /** The original of this node has called it a copy. */
+  readonly isCopy: (evidence: string) => void;
   /** This node was on its way out, and knows what to do. */
   readonly turnedAway: () => boolean;
   readonly fatal: (error: OperationError) => void;
@@ -35,11 +38,15 @@ export class EvictionDetector {
 
   refused({ of, by, code, text }: PeerRefusal): void {
     const { self, turnedAway, fatal } = this.#o;
+    // Beside a link to that node, the refusal is its copy's.
+    if (by === 'them' && this.#o.isLinked(of as NodeId)) return;
+    if (by === 'them' && code === 'nodeIsCopy') return this.#o.isCopy(`${of} is connected to it`);
     const isLeftBehind = code === (by === 'us' ? 'otherGeneration' : 'generationOver');
     if (isLeftBehind) return this.#isOfOurs(of, by) ? fatal(generationOver(self, of)) : undefined;
     if (by === 'us' || (code !== 'diskOlder' && code !== 'nodeRemoved')) return;
     if (code === 'nodeRemoved' && turnedAway()) return;
     this.#by.add(of);
+    for (const peer of this.#by) if (this.#o.isLinked(peer as NodeId)) this.#by.delete(peer);
     // A quorum has continued with this disk, and may have stored new mail on it. The peer that knows better stops instead.
     const margin = code === 'diskOlder' && this.#o.isAccepted() ? 1 : 0;
     if (2 * this.#by.size >= this.#others() + margin) fatal(new OperationError({ code, transient: false, text }));

@@ -25,7 +25,9 @@ import { loadEveryMs, openLoadMeter } from '../membership/gossip/load.ts';
 import { AuthorityKeeper } from '../identity/authority-keeper.ts';
 import { openIdentity } from '../identity/founding.ts';
 import { type Identity, readLeft, readDiverged, writeDiverged } from '../identity/identity-files.ts';
-import { type Marks, openMarks } from '../identity/boot-records.ts';
+import { type Marks, openMarks, readMarks } from '../identity/boot-records.ts';
+import { directoryIsCopy } from '../identity/codes.ts';
+import { readCopyMarker } from '../identity/whereabouts.ts';
 import { featureOff } from '../membership/metadata/codes.ts';
 import { isOn, judgeFeatures, requireFeature } from '../membership/metadata/features.ts';
 import { JoinService } from './join-service.ts';
@@ -57,6 +59,7 @@ import type { Join } from '../mesh/mesh-listener.ts';
 import type { Transport } from '../mesh/transport.ts';
 import { MemberState } from './member-state.ts';
 import { NodeMesh } from './node-mesh.ts';
+import { type AskListener, TwinWatch } from './twin-watch.ts';
 import { untilServedAlone } from './served-alone.ts';
 import type { SharedListeners } from '../identity/join-protocol.ts';
 import { commitsLost } from '../replication/codes.ts';
@@ -67,6 +70,8 @@ export interface NodeClusterOptions {
     'mesh' | 'node' | 'failureDetection' | 'dns' | 'discovery' | 'hostname' | 'store'
   >;
   readonly announced?: AnnouncedListeners;
+  /** Reaches a node through one of its inbound listeners, if its mesh is on loopback. */
+  readonly askListener?: AskListener;
   /** The listeners that a joining node may copy. */
   readonly sharedListeners?: SharedListeners;
   /** Answers the calls of a fixed group of peers. */
@@ -107,6 +112,7 @@ const degradedMarkEveryMs = 60_000;
 
 export class NodeCluster {
   readonly cluster: Cluster;
+  readonly twins: TwinWatch;
   readonly #o: NodeClusterOptions;
   readonly #parts: CoreParts;
   readonly #about: AboutNode;
@@ -142,8 +148,21 @@ export class NodeCluster {
     const { clock, self, shardCount, directory } = parts;
     const own = { clock, self, version: o.version, incarnation: marks.incarnation, meshAddress: address };
     this.#reporting = new StatusReporter({ ...own, shardCount, clusterId: directory.header.clusterId });
+    this.twins = new TwinWatch({
+      parts,
+      marks,
+      log: o.log,
+      identity: () => this.#state.identity,
+      address: () => this.#about.address,
+      listeners: o.announced?.inbound ?? [],
+      askListener: o.askListener,
+      mesh: () => this.#mesh,
+      markAgain: () => this.#markAgain(),
+    });
     this.#eviction = new EvictionDetector({
       self,
+      isLinked: (peer) => this.#mesh.transport.isLinked(peer),
+      isCopy: (evidence) => this.twins.isCopy(evidence),
       fatal: parts.fatal,
       isAccepted: () => this.cluster.membership.isAccepted,
       turnedAway: () => this.cluster.turnedAway(),
@@ -157,6 +176,7 @@ export class NodeCluster {
       about: this.#about,
       state: this.#state,
       reporting: this.#reporting,
+      twinWatch: this.twins,
       joinEndpoint: () => (request, binding) => {
         const isFromPeer = typeof request === 'object' && request !== null && 'peerGroup' in request;
         return isFromPeer && o.peerEndpoint ? o.peerEndpoint(request, binding) : this.#joining.endpoint(request);
@@ -219,12 +239,15 @@ export class NodeCluster {
     if (left !== null) throw hasLeft(directory.path, self, formatTime(left.atMs));
     const evidence = await readDiverged(directory.path);
     if (evidence !== null) throw commitsLost(evidence);
+    const original = await readCopyMarker(directory.path, readMarks(tree).marks);
+    if (original !== null) throw directoryIsCopy(directory.path, self, original);
     const there = await openIdentity({ ...place, address: meshAddress(o.config) ?? '' }, tree);
     const { promotion, identity } = await readPromotionOf(promotionFiles(directory.path), there, parts);
     const unfit = judgeFeatures(identity.features ?? [], { node: self, version: o.version, features: o.features });
     if (unfit !== null) throw unfit;
     const node = new NodeCluster(o, parts, identity, await openMarks(tree, random), promotion);
     try {
+      await node.twins.check();
       await unlessAborted(parts.failed, node.#promotions.carryOut());
       await node.#mesh.listen();
       // A node with bad state must send nothing more.
@@ -264,6 +287,7 @@ export class NodeCluster {
         return map === null ? [] : publicNodesOf(map);
       }),
       scrapeTargets.handledBy((query) => scrapeTargetsOf(this.#state.map, this.#o.config.node.id, query)),
+      clusterPort.answerTwin.handledBy((question) => this.twins.answer(question)),
       clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#state.map, this.#parts.directory.header.application)),
       clusterPort.requireFeature.handledBy((name) => {
         if (this.#state.map !== null) requireFeature(this.#state.map, name);
@@ -319,17 +343,21 @@ export class NodeCluster {
       const isDegraded = this.cluster.liveness.peers().some(({ status }) => status !== 'alive');
       if (sinceMarkMs < markEveryMs && !isDegraded) return;
       sinceMarkMs = 0;
-      await this.#marks.next();
-      this.cluster.membership.say();
+      await this.#markAgain();
     });
     void this.#joining.takeOver();
     this.#spares.start();
     void this.#promotions.close(this.#commands);
   }
 
+  async #markAgain(): Promise<void> {
+    await this.#marks.next();
+    this.cluster.membership.say();
+  }
+
   async #stop(): Promise<void> {
     for (const cancel of this.#cancels.values()) cancel();
-    const parts = [this.#promotions, this.#spares, this.#keeper, this.#joining, this.#mesh];
+    const parts = [this.#promotions, this.#spares, this.#keeper, this.#joining, this.#mesh, this.twins];
     for (const part of parts) part.stop();
     await this.#lag.stop();
     await this.#closeTransport();

@@ -12,6 +12,7 @@ import type { MemberAddress } from '../identity/identity-files.ts';
 import type { Marks } from '../identity/boot-records.ts';
 import { channel } from '../mesh/channel-multiplexer.ts';
 import type { Transport } from '../mesh/transport.ts';
+import { TwinGuard } from '../mesh/twin-guard.ts';
 import { WebSocketTransport } from '../mesh/websocket-transport.ts';
 import { isKindFeature, isOfRows } from '../membership/metadata/features.ts';
 import type { StatusReporter } from '../admin/status/status-reporter.ts';
@@ -20,6 +21,7 @@ import type { ClusterConfig } from '../membership/config.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import type { PeerPlaces } from '../mesh/peer.ts';
 import type { MemberState } from './member-state.ts';
+import type { TwinWatch } from './twin-watch.ts';
 
 type TransportOptions = ConstructorParameters<typeof WebSocketTransport>[0];
 
@@ -32,6 +34,7 @@ interface NodeMeshOptions {
   readonly about: AboutNode;
   readonly state: MemberState;
   readonly reporting: StatusReporter;
+  readonly twinWatch: TwinWatch;
   readonly joinEndpoint: NonNullable<TransportOptions['join']>;
   readonly refused: NonNullable<TransportOptions['refused']>;
   /** Creates the cluster, which runs over the transport and provides the channel for gossip. */
@@ -42,6 +45,7 @@ export class NodeMesh {
   readonly transport: WebSocketTransport;
   readonly cluster: Cluster;
   readonly gossip: Gossip;
+  readonly twins: TwinGuard;
   readonly #o: NodeMeshOptions;
   readonly #seeds: Seeds;
 
@@ -51,6 +55,13 @@ export class NodeMesh {
     this.transport = this.#newTransport();
     this.cluster = options.clusterOver(reportingErrors(this.transport, options.parts.fatal));
     this.gossip = this.#newGossip();
+    this.twins = new TwinGuard({
+      transport: this.cluster.channel(channel.twins),
+      clock: options.parts.clock,
+      marks: () => options.marks.marks(),
+      peers: () => this.#others().map(({ id }) => id),
+      met: (twin, verdict, isNew) => options.twinWatch.met(twin, verdict, isNew),
+    });
   }
 
   async listen(): Promise<void> {
@@ -78,10 +89,14 @@ export class NodeMesh {
   /** Where each member may be: what the operator says, else what the map, gossip and the last life say. */
   findPeers(): void {
     const { mesh } = this.#o.config;
-    const mapped = this.#o.state.map?.nodes.filter(({ state }) => state !== 'removed');
-    const others = (mapped ?? this.#o.state.identity.nodes).filter(({ id }) => id !== this.#o.parts.self);
+    const others = this.#others();
     const found = { dial: mesh.dial, seeds: this.#seeds.addresses };
     this.transport.peersAre(others.map((node) => placesToDial(node, found, this.gossip.addressesOf(node.id))));
+  }
+
+  #others(): readonly MemberAddress[] {
+    const mapped = this.#o.state.map?.nodes.filter(({ state }) => state !== 'removed');
+    return (mapped ?? this.#o.state.identity.nodes).filter(({ id }) => id !== this.#o.parts.self);
   }
 
   #newSeeds(): Seeds {
@@ -115,7 +130,9 @@ export class NodeMesh {
         marks: this.#o.marks.marks(),
         address: this.#o.about.address,
         version: this.#o.about.version,
+        movedMs: this.#o.twinWatch.movedMs,
       }),
+      twins: () => this.twins,
       identity: () => {
         const { certificate, key, caCertificate } = this.#o.state.identity;
         return { certificatePem: certificate, keyPem: key, caPem: caCertificate };

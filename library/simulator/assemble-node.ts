@@ -5,6 +5,7 @@
  * Leaves to others: data directory, LMDB, sockets and certificates (process tests).
  */
 import { Cluster } from '../../cluster/cluster.ts';
+import { channel } from '../../cluster/mesh/channel-multiplexer.ts';
 import { Engine, type EngineReports } from '../../runtime/actor/engine.ts';
 import type { LogParts } from '../../runtime/actor/log.ts';
 import { coreTarget } from '../../runtime/node/core-target.ts';
@@ -121,6 +122,10 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard }: Opened
       marks,
       generation,
       map: () => cluster.membership.map,
+      clock,
+      transport: cluster.channel(channel.twins),
+      movedMs: place.cluster.movedMs ?? (() => null),
+      metTwin: () => void marks.next().then(() => cluster.membership.say(), fatal),
     }),
     ask: (request, settle) => target.ask(request, settle),
     query: (request, settle) => target.query(request, settle),

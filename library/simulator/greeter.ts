@@ -3,12 +3,15 @@
  *
  * Leaves to others: connections (`network.ts`), what becomes of a node that is refused (subclasses of `World`).
  */
-import { type Hello, judgeHello, ownProtocol } from '../../cluster/mesh/hello.ts';
+import { type Hello, ownProtocol } from '../../cluster/mesh/hello.ts';
 import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
 import type { LinkRefusal } from '../../cluster/mesh/codes.ts';
 import { meshSettings } from '../../cluster/mesh/settings.ts';
+import type { Transport } from '../../cluster/mesh/transport.ts';
+import { TwinGuard } from '../../cluster/mesh/twin-guard.ts';
+import type { Clock } from '../../runtime/base/clock.ts';
 import type { AboutNode } from '../../cluster/membership/node-description.ts';
-import type { ClusterMap, Mark } from '../../cluster/membership/metadata/protocol.ts';
+import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
 import type { Marks } from '../../cluster/identity/boot-records.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 
@@ -21,14 +24,30 @@ export interface GreeterOptions {
   readonly generation: number;
   /** The newest that this node has applied. */
   readonly map: () => ClusterMap | null;
+  readonly clock: Clock;
+  /** The channel `twins`. */
+  readonly transport: Transport;
+  readonly movedMs: () => number | null;
+  /** A twin of this node has shown a new boot record. */
+  readonly metTwin: () => void;
 }
 
 export class Greeter {
   readonly #o: GreeterOptions;
-  readonly #seen = new Map<NodeId, { readonly incarnation: number; readonly mark: Mark | null }>();
+  readonly #twins: TwinGuard;
+  /** The hello of the latest link to each node. */
+  readonly #seen = new Map<NodeId, Hello>();
 
   constructor(options: GreeterOptions) {
     this.#o = options;
+    const { self, clock, transport, marks, map, metTwin } = options;
+    this.#twins = new TwinGuard({
+      clock,
+      transport,
+      marks: () => marks.marks(),
+      peers: () => map()?.nodes.flatMap(({ id, state }) => (id === self || state === 'removed' ? [] : [id])) ?? [],
+      met: (_twin, _verdict, isNew) => (isNew ? metTwin() : undefined),
+    });
   }
 
   hello(): Hello {
@@ -44,19 +63,23 @@ export class Greeter {
       generation,
       incarnation: marks.incarnation,
       marks: marks.marks().slice(0, meshSettings.helloMarksMax),
+      movedMs: this.#o.movedMs(),
       linkId: '',
       lane: 'control',
     };
   }
 
-  /** @param hello of a node whose certificate bears its own name */
-  judge(hello: Hello): LinkRefusal | null {
+  /** @param hello of a node whose certificate bears its own name @param isLinked a link to that node stands */
+  judge(hello: Hello, isLinked = false): LinkRefusal | null {
     const { node } = hello;
     const record = this.#o.map()?.nodes.find(({ id }) => id === node) ?? null;
-    return judgeHello(this.hello(), hello, { certificateName: node, record, seen: this.#seen.get(node) ?? null });
+    const latest = this.#seen.get(node);
+    const seen = latest === undefined ? null : { incarnation: latest.incarnation, mark: latest.marks[0] ?? null };
+    const link = isLinked && latest !== undefined ? { hello: latest, isFromElsewhere: false } : null;
+    return this.#twins.judge(this.hello(), hello, { certificateName: node, record, seen }, link);
   }
 
-  linked({ node, incarnation, marks }: Hello): void {
-    this.#seen.set(node, { incarnation, mark: marks[0] ?? null });
+  linked(hello: Hello): void {
+    this.#seen.set(hello.node, hello);
   }
 }

@@ -22,7 +22,7 @@ export class Life implements Owner {
   #busyUntilMs = 0;
 
   constructor(machine: Machine, timeline: Timeline, number: number) {
-    this.name = machine.id;
+    this.name = machine.place;
     this.number = number;
     this.#machine = machine;
     this.clock = checkedClock(new NodeClock(timeline, this, machine.hardware));
@@ -63,11 +63,18 @@ export class Machine {
   isEarlier = false;
   /** An older copy was put in the place of its disk. */
   hasOldDisk = false;
+  /** Above 0, it is a clone of the machine with the same id. */
+  cloneNumber = 0;
 
   constructor(name: string, disk: SimDisk, hardware: Hardware) {
     this.id = nodeId(name);
     this.disk = disk;
     this.hardware = hardware;
+  }
+
+  /** Its name on the network, which a clone does not share. */
+  get place(): string {
+    return this.cloneNumber === 0 ? this.id : `${this.id}~${this.cloneNumber}`;
   }
 
   get isUp(): boolean {

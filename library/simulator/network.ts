@@ -59,6 +59,8 @@ export class Network {
   readonly #brokeMs = new Map<string, number>();
   /** Pair -> when there was last a way there and back that is none now. */
   readonly #twoWayMs = new Map<string, number>();
+  /** `place peer` -> the clone with which it linked last. Absent: the peer's own machine. */
+  readonly #clones = new Map<string, string>();
   /** By pair of nodes. Other links are as good as a LAN. */
   readonly #qualities = new Map<string, LinkQuality>();
 
@@ -74,7 +76,7 @@ export class Network {
   isCutOff(machine: Machine): boolean {
     for (const other of this.#machines) {
       if (other === machine) continue;
-      const pair = pairName(machine.id, other.id);
+      const pair = pairName(machine.place, other.place);
       if (this.isTwoWay(machine, other)) return false;
       if (this.#timeline.nowMs - (this.#twoWayMs.get(pair) ?? Number.NEGATIVE_INFINITY) < forgottenMs) return false;
     }
@@ -83,19 +85,20 @@ export class Network {
 
   /** The way of one life to its peers. */
   transportOf(machine: Machine, life: Life): Transport {
+    const placeOf = (peer: NodeId): string => this.#placeOf(machine, peer);
     return {
       listen: (events) => void this.#listeners.set(life, events),
-      send: (to, lane, frame) => this.#send(machine.id, life, to, lane, frame),
-      isLinked: (peer) => this.#linked(machine.id, peer)?.told.has(life) === true,
-      bytesInFlight: (peer, lane) => this.#linked(machine.id, peer)?.bytes.get(`${machine.id} ${lane}`) ?? 0,
+      send: (to, lane, frame) => this.#send(life.name, life, placeOf(to), lane, frame),
+      isLinked: (peer) => this.#linked(life.name, placeOf(peer))?.told.has(life) === true,
+      bytesInFlight: (peer, lane) => this.#linked(life.name, placeOf(peer))?.bytes.get(`${life.name} ${lane}`) ?? 0,
     };
   }
 
   /** @param isSilent the machine has lost power: nobody is told */
   died(machine: Machine, isSilent: boolean): void {
     for (const [name, connection] of this.#connections) {
-      if (!name.split(' ').includes(machine.id)) continue;
-      this.#noteTwoWay(...(name.split(' ') as [NodeId, NodeId]));
+      if (!name.split(' ').includes(machine.place)) continue;
+      this.#noteTwoWay(...(name.split(' ') as [string, string]));
       if (!isSilent) this.#break(name, connection);
       // Until the peer gives up by itself, or the machine is back and connects anew.
       else this.#timeline.after(silentMsMax, nature, () => this.#break(name, connection));
@@ -103,18 +106,18 @@ export class Network {
   }
 
   cut(from: Machine, to: Machine): void {
-    this.#noteTwoWay(from.id, to.id);
-    const name = `${from.id} ${to.id}`;
+    this.#noteTwoWay(from.place, to.place);
+    const name = `${from.place} ${to.place}`;
     this.#cuts.set(name, (this.#cuts.get(name) ?? 0) + 1);
   }
 
   /** The end of one cut. @param isBroken connections over it did not survive */
   heal(from: Machine, to: Machine, isBroken: boolean): void {
-    const name = `${from.id} ${to.id}`;
+    const name = `${from.place} ${to.place}`;
     const left = Math.max(0, (this.#cuts.get(name) ?? 0) - 1);
     this.#cuts.set(name, left);
     if (left > 0) return;
-    const pair = pairName(from.id, to.id);
+    const pair = pairName(from.place, to.place);
     const connection = this.#connections.get(pair);
     if (connection === undefined) return;
     if (isBroken) this.#break(pair, connection);
@@ -143,18 +146,18 @@ export class Network {
   }
 
   reset(a: Machine, b: Machine): boolean {
-    const name = pairName(a.id, b.id);
+    const name = pairName(a.place, b.place);
     const connection = this.#connections.get(name);
     if (connection === undefined) return false;
     this.#break(name, connection);
     return true;
   }
 
-  #send(from: NodeId, life: Life, to: NodeId, lane: Lane, frame: unknown): void {
+  #send(from: string, life: Life, to: string, lane: Lane, frame: unknown): void {
     const connection = this.#linked(from, to);
     if (connection?.told.has(life) !== true) return;
     const packed = pack(frame);
-    this.sent(from, to, lane, frame, packed);
+    this.sent(idAt(from), idAt(to), lane, frame, packed);
     const way = `${from} ${lane}`;
     connection.bytes.set(way, (connection.bytes.get(way) ?? 0) + packed.byteLength);
     const arrive = (): void => this.#arrive(connection, from, to, lane, packed);
@@ -163,17 +166,20 @@ export class Network {
     else travel();
   }
 
-  #travel(connection: Connection, way: string, from: NodeId, to: NodeId, arrive: () => void): void {
+  #travel(connection: Connection, way: string, from: string, to: string, arrive: () => void): void {
     const quality = this.#qualities.get(pairName(from, to));
     const degradedMs = quality === undefined ? 0 : travelMs(quality, this.#dice);
     const delayMs = this.delayMs * this.#dice.between(0.5, 2) + this.extraDelayMs * this.#dice.between(0.5, 1);
     const noSoonerMs = Math.max(connection.arrivals.get(way) ?? 0, connection.toldMs.get(to) ?? 0);
-    const atMs = Math.max(this.#timeline.nowMs + delayMs + degradedMs + this.distanceMs(from, to), noSoonerMs);
+    const atMs = Math.max(
+      this.#timeline.nowMs + delayMs + degradedMs + this.distanceMs(idAt(from), idAt(to)),
+      noSoonerMs,
+    );
     connection.arrivals.set(way, atMs);
     this.#timeline.at(atMs, nature, arrive);
   }
 
-  #arrive(connection: Connection, from: NodeId, to: NodeId, lane: Lane, packed: Uint8Array): void {
+  #arrive(connection: Connection, from: string, to: string, lane: Lane, packed: Uint8Array): void {
     if (!connection.isUp) return;
     // The way was cut while it travelled.
     if (this.#isCut(from, to)) return void connection.held.push(() => this.#arrive(connection, from, to, lane, packed));
@@ -182,7 +188,7 @@ export class Network {
       if (!connection.isUp) return;
       const way = `${from} ${lane}`;
       connection.bytes.set(way, (connection.bytes.get(way) ?? 0) - packed.byteLength);
-      this.#listeners.get(receiver)?.received(from, lane, unpack(packed));
+      this.#listeners.get(receiver)?.received(idAt(from), lane, unpack(packed));
     });
   }
 
@@ -191,28 +197,28 @@ export class Network {
   }
 
   isTwoWay(a: Machine, b: Machine): boolean {
-    const isUp = this.#connections.get(pairName(a.id, b.id))?.isUp === true;
-    return isUp && !this.#isCut(a.id, b.id) && !this.#isCut(b.id, a.id) && a.isUp && b.isUp;
+    const isUp = this.#connections.get(pairName(a.place, b.place))?.isUp === true;
+    return isUp && !this.#isCut(a.place, b.place) && !this.#isCut(b.place, a.place) && a.isUp && b.isUp;
   }
 
   /** About to change the ways between: notes that until now there was one. */
-  #noteTwoWay(a: NodeId, b: NodeId): void {
+  #noteTwoWay(a: string, b: string): void {
     const isUp = this.#connections.get(pairName(a, b))?.isUp === true;
     if (isUp && !this.#isCut(a, b) && !this.#isCut(b, a)) this.#twoWayMs.set(pairName(a, b), this.#timeline.nowMs);
   }
 
-  #isCut(from: NodeId, to: NodeId): boolean {
+  #isCut(from: string, to: string): boolean {
     return (this.#cuts.get(`${from} ${to}`) ?? 0) > 0;
   }
 
-  #linked(a: NodeId, b: NodeId): Connection | undefined {
+  #linked(a: string, b: string): Connection | undefined {
     return this.#connections.get(pairName(a, b));
   }
 
   #break(name: string, connection: Connection): void {
     if (!connection.isUp) return;
     const [one, two] = connection.ends;
-    this.#noteTwoWay(one.name as NodeId, two.name as NodeId);
+    this.#noteTwoWay(one.name, two.name);
     connection.isUp = false;
     connection.held = [];
     if (this.#connections.get(name) === connection) this.#connections.delete(name);
@@ -224,8 +230,8 @@ export class Network {
       // Who was not told of it need not hear that it broke.
       if (!connection.told.has(end)) continue;
       const atMs = this.#timeline.nowMs + this.#dice.spread(0.1, 3);
-      this.#brokeMs.set(`${end.name} ${end.number} ${peer.name}`, atMs);
-      this.#timeline.at(atMs, end, () => this.#listeners.get(end)?.unlinked(peer.name as NodeId));
+      this.#brokeMs.set(`${end.name} ${end.number} ${idAt(peer.name)}`, atMs);
+      this.#timeline.at(atMs, end, () => this.#listeners.get(end)?.unlinked(idAt(peer.name)));
     }
   }
 
@@ -237,8 +243,8 @@ export class Network {
   }
 
   #connect(a: Machine, b: Machine): void {
-    if (!a.knowsOf(b.id) && !b.knowsOf(a.id)) return;
-    const name = pairName(a.id, b.id);
+    if (a.id === b.id || (!a.knowsOf(b.id) && !b.knowsOf(a.id))) return;
+    const name = pairName(a.place, b.place);
     const known = this.#connections.get(name);
     if (a.node === null || b.node === null) {
       this.#refuse(a, b);
@@ -248,7 +254,7 @@ export class Network {
     if (known !== undefined && known.ends.includes(a.life!) && known.ends.includes(b.life!)) return;
     // A new connection of a node that is back ends the old one.
     if (known !== undefined) this.#break(name, known);
-    if (this.#isCut(a.id, b.id) || this.#isCut(b.id, a.id) || !this.#greet(a, b)) return;
+    if (this.#isCut(a.place, b.place) || this.#isCut(b.place, a.place) || !this.#greet(a, b)) return;
     const ends = [a.life!, b.life!] as const;
     const connection: Connection = {
       ends,
@@ -260,6 +266,8 @@ export class Network {
       held: [],
     };
     this.#connections.set(name, connection);
+    this.#routeTo(a, b);
+    this.#routeTo(b, a);
     for (const [end, peer] of [
       [ends[0], b.id],
       [ends[1], a.id],
@@ -278,8 +286,10 @@ export class Network {
   /** @returns whether each lets the other in */
   #greet(a: Machine, b: Machine): boolean {
     const hellos = [a.node!.greeter.hello(), b.node!.greeter.hello()] as const;
-    const byA = a.node!.greeter.judge(hellos[1]);
-    const byB = b.node!.greeter.judge(hellos[0]);
+    const isLinked = (end: Machine, { id }: Machine): boolean =>
+      this.#linked(end.place, this.#placeOf(end, id))?.ends.includes(end.life!) === true;
+    const byA = a.node!.greeter.judge(hellos[1], isLinked(a, b));
+    const byB = b.node!.greeter.judge(hellos[0], isLinked(b, a));
     if (byA !== null) this.#turnAway(b, a.id, byA);
     if (byB !== null) this.#turnAway(a, b.id, byB);
     if (byA !== null || byB !== null) return false;
@@ -287,6 +297,19 @@ export class Network {
     b.node!.greeter.linked(hellos[0]);
     this.linking(a, b);
     return true;
+  }
+
+  #placeOf(machine: Machine, peer: NodeId): string {
+    return this.#clones.size === 0 ? peer : (this.#clones.get(`${machine.place} ${peer}`) ?? peer);
+  }
+
+  /** A new link replaces one to another machine of the same node. */
+  #routeTo(machine: Machine, peer: Machine): void {
+    const before = this.#placeOf(machine, peer.id);
+    if (before === peer.place) return;
+    const replaced = this.#linked(machine.place, before);
+    if (replaced !== undefined) this.#break(pairName(machine.place, before), replaced);
+    this.#clones.set(`${machine.place} ${peer.id}`, peer.place);
   }
 
   #turnAway(machine: Machine, by: NodeId, refusal: LinkRefusal): void {
@@ -297,9 +320,12 @@ export class Network {
   #refuse(dialler: Machine, dead: Machine): void {
     const { life } = dialler;
     if (life === null || dialler.node === null || dead.node !== null || !dead.hasPower) return;
-    if (this.#isCut(dialler.id, dead.id) || this.#isCut(dead.id, dialler.id)) return;
+    if (this.#placeOf(dialler, dead.id) !== dead.place) return;
+    if (this.#isCut(dialler.place, dead.place) || this.#isCut(dead.place, dialler.place)) return;
     this.#timeline.after(0, life, () => this.#listeners.get(life)?.linkRefused?.(dead.id));
   }
 }
 
-const pairName = (a: NodeId, b: NodeId): string => (a < b ? `${a} ${b}` : `${b} ${a}`);
+const idAt = (place: string): NodeId => (place.includes('~') ? place.slice(0, place.indexOf('~')) : place) as NodeId;
+
+const pairName = (a: string, b: string): string => (a < b ? `${a} ${b}` : `${b} ${a}`);

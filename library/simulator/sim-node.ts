@@ -89,6 +89,8 @@ export interface ClusterPlace {
   readonly isWitness: boolean;
   readonly host: Pick<HostOptions, 'batchesKept' | 'awayBatchesKept' | 'checkpointRows'>;
   readonly repairAfterMs: number;
+  /** As in a hello. Default: the disk has not moved. */
+  readonly movedMs?: () => number | null;
   /** It leaves, and others have all that it held. */
   readonly movedOff?: () => void;
   /** It has stopped to lead, and said that it has gone, or could not. */

@@ -105,8 +105,8 @@ export abstract class World {
   start(machine: Machine): void {
     if (machine.isUp || !machine.hasJoined) return;
     const life = machine.beginLife(this.timeline);
-    this.note(`${machine.id} starts for the ${machine.lives}. time`);
-    const random = this.dice.split(`node ${machine.id} ${machine.lives}`);
+    this.note(`${machine.place} starts for the ${machine.lives}. time`);
+    const random = this.dice.split(`node ${machine.place} ${machine.lives}`);
     const tree = machine.disk.open(life, (error) => this.stopped(machine, life, error));
     // A node sends nothing before its boot record is on disk.
     openMarks(tree, random)

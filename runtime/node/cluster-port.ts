@@ -112,6 +112,8 @@ export const clusterPort = {
   backupFacts: coreMethod<void, ClusterFacts>('backupFacts'),
   /** Fails with `featureOff` until all nodes support the feature. */
   requireFeature: coreMethod<FeatureFlag, void>('requireFeature'),
+  /** Answers a process that asks whether it is a copy of this node. Null if the question is not signed with the node's key. */
+  answerTwin: coreMethod<string, string | null>('answerTwin'),
   regionSettings: coreMethod<void, MapSettings>('regionSettings'),
   /** Fails if the nodes of the cluster cannot satisfy the new value. */
   setRegionSettings: coreMethod<Partial<RegionSettings>, Record<'before' | 'after', MapSettings>>('setRegionSettings'),

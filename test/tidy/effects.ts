@@ -305,6 +305,7 @@ export const allowances: readonly Allowance[] = [
   { place: 'library/remote/listener.ts', effects: ['network'], because: 'it listens for clients' },
   { place: 'library/remote/connection.ts', effects: ['network'], because: 'it connects a client to a node' },
   { place: 'cluster/mesh/probe.ts', effects: ['network'], because: 'it checks whether a port is open' },
+  { place: 'actors/edge/smtp/twin-question.ts', effects: ['network'], because: 'it asks at a former address' },
   { place: 'cluster/mesh/tls.ts', effects: ['network'], because: 'it configures TLS for the mesh' },
   {
     place: 'actors/edge/smtp/local/',

@@ -1,15 +1,29 @@
 /** The table of SMTP commands. To add one, add a row and a file. Short commands are implemented here. */
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { authVerb } from './auth.ts';
 import { bdatVerb, dataVerb } from './data.ts';
 import type { Verb } from './dialogue.ts';
 import { ehloVerb, heloVerb } from './greeting.ts';
+import { replyWhenSettled } from './later-reply.ts';
 import { callVerb, listVerb, ownerVerb, queueVerb, routeVerb, userVerb } from './local/verbs.ts';
 import { mailVerb } from './mail.ts';
 import { rcptVerb } from './rcpt.ts';
 import { type Reply, replies } from './replies.ts';
+import { twinPrefix } from './twin-question.ts';
 
-/** RFC 5321 §4.1.1.9: the argument of NOOP is ignored. */
-const noopVerb: Verb = { needs: 'nothing', run: (dialogue) => dialogue.reply(replies.ok) };
+/** RFC 5321 §4.1.1.9: the argument of NOOP is ignored, unless it comes from a copy of this node (`twin-question.ts`). */
+const noopVerb: Verb = {
+  needs: 'nothing',
+  run(dialogue, argument) {
+    if (!argument.startsWith(twinPrefix)) return dialogue.reply(replies.ok);
+    const answer = clusterPort.answerTwin.call(dialogue.edge.core, argument.slice(twinPrefix.length));
+    replyWhenSettled(
+      dialogue,
+      'NOOP',
+      answer.then((text) => (text === null ? replies.ok : { ...replies.ok, lines: [text] })),
+    );
+  },
+};
 
 /** RFC 5321 §4.1.1.5 */
 const rsetVerb: Verb = {

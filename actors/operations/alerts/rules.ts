@@ -155,6 +155,12 @@ export const clusterAlerts: RuleTable = {
     find: (facts) => findingsOf(withCode(facts, 'nodeDown', 'nodeRejected'), true),
     isKnown: (facts) => withCode(facts, 'mapUnknown').length === 0,
   },
+  NodeCopied: {
+    severity: 'warning',
+    isPerNode: true,
+    find: (facts) => findingsOf(withCode(facts, 'nodeCopied'), true),
+    isKnown: isSurveyed,
+  },
   NoSpareReplica: {
     severity: 'warning',
     find(facts) {

@@ -9,17 +9,21 @@ import { mapOf, type NodeWords } from '../placement/maps.ts';
 /** @param map null: not read yet @returns why n1 stops, after these refusals: `who code`, with `us` behind it where n1 refused */
 function stops(map: readonly (string | NodeWords)[] | null, ...refusals: readonly string[]): string | null {
   let why: string | null = null;
+  const linked = new Set();
   const disowning = new EvictionDetector({
     self: nodeId('n1'),
     map: () => (map === null ? null : mapOf({ nodes: map })),
     remembered: () => ['n1', 'n2', 'n3'].map((id) => ({ id: nodeId(id), address: '' })),
     isAccepted: () => refusals.includes('accepted'),
+    isLinked: (peer) => linked.has(peer),
+    isCopy: () => (why = 'copy'),
     turnedAway: () => false,
     fatal: ({ code }) => (why = code),
   });
   for (const refusal of refusals) {
     const [of = '', code = '', by = 'them'] = refusal.split(' ');
-    disowning.refused({ of, code, by: by as PeerRefusal['by'], text: 'said', atMs: 0, times: 1 });
+    if (code === 'linked') linked.add(of);
+    else disowning.refused({ of, code, by: by as PeerRefusal['by'], text: 'said', atMs: 0, times: 1 });
   }
   return why;
 }
@@ -51,4 +55,12 @@ void test('a node whose older disk a quorum has accepted stops only if most of t
   assert.equal(stops(three, 'accepted', 'n2 diskOlder'), null);
   assert.equal(stops(three, 'accepted', 'n2 diskOlder', 'n3 diskOlder'), 'diskOlder');
   assert.equal(stops(['n1'], 'accepted', 'n2 diskOlder'), 'diskOlder');
+});
+
+void test('a refusal under the name of a linked peer comes from its clone, and counts for nothing', () => {
+  const map = ['n1', 'n2', 'n3'];
+  assert.equal(stops(map, 'n2 nodeIsCopy'), 'copy');
+  for (const code of ['nodeIsCopy', 'diskOlder', 'nodeRemoved', 'generationOver'])
+    assert.equal(stops(map, 'n2 linked', `n2 ${code}`), null);
+  assert.equal(stops(map, 'accepted', 'n2 diskOlder', 'n2 linked', 'n3 diskOlder'), null);
 });

@@ -5,6 +5,7 @@
 import type { Given } from '../plan.ts';
 import { accountsMutants } from './accounts-mutants.ts';
 import { backupMutants } from './backup-mutants.ts';
+import { cloneMutants } from './clone-mutants.ts';
 import { copyCountMutants } from './copy-count-mutants.ts';
 import { meetingsMutants } from './meetings-mutants.ts';
 import { membershipMutants } from './membership-mutants.ts';
@@ -467,6 +468,7 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
   ...outboundMutants,
   ...backupMutants,
   ...clockMutants,
+  ...cloneMutants,
   ...copyCountMutants,
   ...regionMutants,
   ...sieveMutants,

@@ -98,6 +98,7 @@ export class PromotableNodes {
       self,
       map: () => cluster.membership.map,
       remembered: () => identity.nodes,
+      isLinked: (peer) => place.cluster.transport.isLinked(peer),
       turnedAway: () => cluster.turnedAway(),
       fatal: (error) => (isWitness(world, machine) ? this.#leaveBehind(machine) : parts.fatal(error)),
     });

@@ -100,6 +100,14 @@ void test('TooFewReplicas fires while the nodes do not allow copies.count', asyn
   assert.deepEqual(await after(world, 2, {}), ['resolved TooFewReplicas']);
 });
 
+void test('NodeCopied follows the problem of a node', async () => {
+  const world = await World.of(3);
+  world.problems = [problem('nodeCopied', 'n2')];
+  assert.deepEqual(await after(world, 6, {}), ['firing NodeCopied n2']);
+  world.problems = [];
+  assert.deepEqual(await after(world, 2, {}), ['resolved NodeCopied n2']);
+});
+
 void test('DiskSlow follows the problem of a node', async () => {
   const world = await World.of(3);
   world.problems = [problem('diskSlow', 'n2')];
