@@ -18,6 +18,10 @@ const commandLists: readonly (() => Promise<readonly CliRow[]>)[] = [
   async () => (await import('../cluster/admin/standby/standby-rows.ts')).standbyRows,
   async () => [(await import('../cluster/admin/rebuild/rebuild-row.ts')).rebuildRow],
   async () => [(await import('../cluster/admin/cli/promote-row.ts')).promoteRow()],
+  async () => {
+    const { forkRow } = await import('../cluster/admin/cli/fork-row.ts');
+    return [forkRow(async () => (await import('./fork-node.ts')).forker)];
+  },
   async () => (await import('../runtime/admin/clock.ts')).clockCli(),
   async () => (await import('../runtime/admin/store/store.ts')).storeCli,
   async () => [(await import('../runtime/admin/store/verify.ts')).runtimeVerifyCli],

@@ -2,6 +2,7 @@
 import { splitSets } from '../actors/base/settings/seeds.ts';
 import { configOf, keepConfig } from '../cluster/admin/cli/forming.ts';
 import { prepareFounding } from '../cluster/identity/founding.ts';
+import type { ClusterConfig } from '../cluster/membership/config.ts';
 import { isKindFeature, missingFeatures } from '../cluster/membership/metadata/features.ts';
 import { meshAddress } from '../cluster/mesh/advertised-address.ts';
 import { nextGeneration, ordinalOf } from '../cluster/mesh/generation.ts';
@@ -32,6 +33,17 @@ function formingOf({ sources, node, clock, random }: NodeOrder) {
 }
 
 async function restore(order: NodeRestore): Promise<RestoredNode> {
+  const forming = formingOf(order);
+  const config = configOf(forming);
+  return await writeNode(order, config, () => keepConfig(forming, config));
+}
+
+/** @param keepKeys saves the configuration of a mail node in its directory, and returns the file */
+export async function writeNode(
+  order: NodeRestore,
+  config: ClusterConfig,
+  keepKeys: () => string | null,
+): Promise<RestoredNode> {
   const { reader, clock, random, progress, signal, isRehearsal = false } = order;
   const { id, programVersion, cluster } = reader.summary;
   const { clusterId, shardCount, application } = cluster;
@@ -39,8 +51,6 @@ async function restore(order: NodeRestore): Promise<RestoredNode> {
   // `startNode` checks the kinds of a library cluster.
   const missing = missingFeatures(cluster.features, features).filter((name) => !(isLibrary && isKindFeature(name)));
   if (missing.length > 0) throw restoreNeedsNewerVersion(id, programVersion, missing);
-  const forming = formingOf(order);
-  const config = configOf(forming);
   const { data: dataDirectory, store: limits } = config;
   const node = nodeId(config.node.id);
   const generation = nextGeneration(Math.max(cluster.generation, ...order.knownGenerations), random);
@@ -76,7 +86,7 @@ async function restore(order: NodeRestore): Promise<RestoredNode> {
     const place = { dataDirectory, clusterId, node, address: address ?? '', clock };
     const continued = { generation, features: isLibrary ? cluster.features : features };
     if (order.isTrial !== true) await prepareFounding({ ...place, restored: continued });
-    const nodeFile = isLibrary ? null : keepConfig(forming, config);
+    const nodeFile = isLibrary ? null : keepKeys();
     const facts = { clusterId, generation: ordinalOf(generation), node, dataDirectory, meshAddress: address, nodeFile };
     return { ...facts, isRehearsal, ...restored };
   });

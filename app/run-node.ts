@@ -24,7 +24,7 @@ import { guardUploads } from '../runtime/threads/memory-pressure.ts';
 import type { Config } from './config.ts';
 import { composeLogs, needsLogThread } from './logs.ts';
 import { metrics } from './metrics.ts';
-import { enterRehearsal, isRehearsal } from '../runtime/node/rehearsal.ts';
+import { enterRehearsal, isRehearsal, withoutPeers } from '../runtime/node/rehearsal.ts';
 import { holdsNode, holdsRehearsal, readDataHeader, requireApplication } from '../runtime/store/data-directory.ts';
 import { rehearsalNotice } from '../actors/admin/cluster-wording.ts';
 
@@ -35,10 +35,10 @@ const tablesUrl = new URL('./http.ts', import.meta.url).href;
 
 function configInUse(given: Config, isWitness: boolean): Config {
   const config = isWitness ? withoutClientListeners(given) : given;
-  if (!isRehearsal()) return config.join.peers.length === 0 ? config : asGroupMember(config);
-  // The file may be that of the original, whose local mail and nodes these keys lead to.
-  const apart = { mesh: { ...config.mesh, seeds: [] }, join: { ...config.join, peers: [] } };
-  return { ...config, ...apart, sendmail: { ...config.sendmail, socket: 'off' } };
+  const own = config.join.peers.length === 0 ? config : asGroupMember(config);
+  if (!isRehearsal()) return own;
+  // The socket may be that of the original, and lead its local mail here.
+  return { ...withoutPeers(own), sendmail: { ...config.sendmail, socket: 'off' } };
 }
 
 /** A replacement has the configuration of its predecessor and another name. */

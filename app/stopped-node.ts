@@ -1,21 +1,51 @@
-/** Opens the data directory of a stopped node as the source of a backup. It neither listens nor connects, and changes no log. */
+/** Opens the data directory of a stopped node as the source of a backup or a fork. It neither listens nor connects, and changes no log. */
 import type { StoppedNodeReader } from '../runtime/backup/commands/backup-salvage.ts';
-import { readMembership } from '../cluster/identity/identity-files.ts';
+import { type Members, readMembership } from '../cluster/identity/identity-files.ts';
 import { replicasOfNewCluster } from '../cluster/node/member-state.ts';
 import { readOfflineState } from '../cluster/replication/recovery/offline-state.ts';
 import { repairedChannels } from '../runtime/actor/channel-repair.ts';
 import { groupCount } from '../runtime/actor/shard.ts';
+import type { BackupSource, ClusterFacts } from '../runtime/backup/source.ts';
 import { storeSource } from '../runtime/backup/store-source.ts';
 import { isStandalone } from '../runtime/base/embedding.ts';
 import { refused } from '../runtime/base/errors.ts';
-import { openDataDirectory } from '../runtime/store/data-directory.ts';
+import type { Cli } from '../runtime/cli/cli-row.ts';
+import type { Environment } from '../runtime/config/schema.ts';
+import { openDataDirectory, requireNoUnfinishedRestore } from '../runtime/store/data-directory.ts';
+import type { ReadableStore } from '../runtime/store/layered-store.ts';
 import { openNodeStore } from '../runtime/store/node-store.ts';
 import { unlockDirectory } from '../runtime/store/sealing/key-source.ts';
-import { configSchema } from './config.ts';
+import type { StoreKey } from '../runtime/store/sealing/store-key.ts';
+import { type Config, configSchema } from './config.ts';
 import { kinds } from './kinds.ts';
 
-export const readStoppedNode: StoppedNodeReader = async (sources, { clock, random }, use) => {
+export interface StoppedNode {
+  readonly members: Members;
+  readonly facts: ClusterFacts;
+  readonly storeKey: StoreKey | undefined;
+  readonly store: ReadableStore;
+  readonly usedBytes: number;
+  readonly source: BackupSource;
+  /** The shards of which the node has a replica. Both lists leave out the metadata shard. */
+  readonly shards: ReadonlySet<number>;
+  readonly corruptShards: readonly number[];
+}
+
+export const readStoppedNode: StoppedNodeReader = async (sources, surroundings, use) => {
   const { config } = configSchema.load(sources);
+  await withStoppedNode(config, sources.env ?? {}, surroundings, ({ source, shards, corruptShards }) =>
+    use(source, shards.size, corruptShards),
+  );
+};
+
+/** Runs `use` while the directory is locked. */
+export async function withStoppedNode<Result>(
+  config: Config,
+  environment: Environment,
+  { clock, random }: Pick<Cli, 'clock' | 'random'>,
+  use: (node: StoppedNode) => Promise<Result>,
+): Promise<Result> {
+  requireNoUnfinishedRestore(config.data);
   const members = await readMembership(config.data);
   if (members === null || members.isWitness === true) {
     throw refused('nothingToSalvage', {
@@ -23,7 +53,7 @@ export const readStoppedNode: StoppedNodeReader = async (sources, { clock, rando
       fix: 'name the directory of the stopped node with --data DIR.',
     });
   }
-  const storeKey = await unlockDirectory(config, { clock, random, environment: sources.env ?? {} });
+  const storeKey = await unlockDirectory(config, { clock, random, environment });
   const directory = openDataDirectory({ path: config.data, clock });
   try {
     const { mapBytesMax, compression: compresses } = config.store;
@@ -52,15 +82,21 @@ export const readStoppedNode: StoppedNodeReader = async (sources, { clock, rando
         isStoreEncrypted: storeKey !== undefined,
       };
       const isInBackup = (shard: number): boolean => shard < shardCount;
-      await use(
-        storeSource(store, facts, shards, application === 'library' ? [] : [...kinds.values()]),
-        [...shards].filter(isInBackup).length,
-        corruptShards.filter(isInBackup),
-      );
+      const { sizeBytes, reusableBytes } = tree.stats();
+      return await use({
+        members,
+        facts,
+        storeKey,
+        store,
+        usedBytes: sizeBytes - reusableBytes,
+        source: storeSource(store, facts, shards, application === 'library' ? [] : [...kinds.values()]),
+        shards: new Set([...shards].filter(isInBackup)),
+        corruptShards: corruptShards.filter(isInBackup),
+      });
     } finally {
       await tree.close();
     }
   } finally {
     directory.close();
   }
-};
+}

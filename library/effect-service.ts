@@ -49,7 +49,7 @@ export async function effectService(options: EffectServiceOptions): Promise<Serv
       closing.removeEventListener('abort', drain);
       await runner?.stop();
     },
-    warnings: () => (core === undefined ? [] : effectsNotRun(core, kinds)),
+    warnings: () => (core === undefined || core.directory.header.isRehearsal ? [] : effectsNotRun(core, kinds)),
   };
 }
 

@@ -15,7 +15,7 @@ import { systemRandom as random } from '../runtime/base/random.ts';
 import { dnsServersOf, formatHostPort } from '../runtime/config/host-ports.ts';
 import type { ConfigSources } from '../runtime/config/load.ts';
 import { requireFreeAddresses } from '../runtime/node/listening.ts';
-import { holdsNode, requireNoUnfinishedRestore } from '../runtime/store/data-directory.ts';
+import { holdsNode, holdsRehearsal, requireNoUnfinishedRestore } from '../runtime/store/data-directory.ts';
 import { configSchema, type LibraryConfig } from './config.ts';
 import { badNodeOption } from './node-options.ts';
 import type { NodePlan } from './node-run.ts';
@@ -65,7 +65,8 @@ async function checkMember({ data, mesh }: LibraryConfig, token: string): Promis
       'pass listen',
     );
   }
-  if (member?.role === 'joined' || token === '' || mesh.seeds.length === 0) return;
+  // A fork starts with the seeds and the token of its original.
+  if (member?.role === 'joined' || holdsRehearsal(data) || token === '' || mesh.seeds.length === 0) return;
   const pinned = parseToken(token).caHash;
   if (splitBundle(member?.caCertificate ?? '').some((ca) => caHash(ca) === pinned)) return;
   throw badNodeOption(

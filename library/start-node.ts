@@ -12,6 +12,8 @@ import { featuresOfProgram, kindFeatures } from '../cluster/membership/metadata/
 import { systemClock } from '../runtime/base/clock.ts';
 import { systemRandom } from '../runtime/base/random.ts';
 import { unlessAborted, waitAtMost } from '../runtime/base/waiting.ts';
+import { withoutPeers } from '../runtime/node/rehearsal.ts';
+import { holdsRehearsal } from '../runtime/store/data-directory.ts';
 import { ActorClient } from './actor-client.ts';
 import { configSchema } from './config.ts';
 import { engineKindsOf } from './engine-kind.ts';
@@ -45,10 +47,24 @@ export async function startNode(options: NodeOptions): Promise<ActorNode> {
     const closing = new AbortController();
     const plan = { config, version, kinds, effectKinds, isTrial, features, serveClients, log, closing };
     await joinIfNew(plan, sources, options.token?.trim() ?? '');
-    return handleOf(plan, await startRun(plan), options);
+    const own = holdsRehearsal(config.data) ? isolated(plan) : plan;
+    return handleOf(own, await startRun(own), options);
   } catch (error) {
     throw actorErrorOf(error);
   }
+}
+
+/** The options may be those of the original, so a node of a test cluster ignores all that lead to another system. */
+function isolated(plan: NodePlan): NodePlan {
+  const { discovery, telemetry, backup } = plan.config;
+  const config = {
+    ...withoutPeers(plan.config),
+    backup: { ...backup, target: '' },
+    discovery: { ...discovery, url: [] },
+    telemetry: { ...telemetry, otlp: { ...telemetry.otlp, endpoint: '' } },
+  };
+  plan.log.warn({}, 'this is a test cluster, so it runs no effects, makes no backups and uses no service registry');
+  return { ...plan, config, effectKinds: [], isTrial: true };
 }
 
 function handleOf(plan: NodePlan, run: NodeRun, { kinds, onFatal }: NodeOptions): ActorNode {

@@ -37,4 +37,5 @@ export const restoreAdvice = '"ringpost mailbox restore" or "ringpost restore" c
 export const delayedByClock =
   'scheduled mail, bounces by age, and the removal of deleted mail, old backups, objects and logs';
 
-export const rehearsalNotice = 'This node sends no mail and changes nothing outside its own cluster.';
+export const rehearsalNotice =
+  'This is a test cluster. It changes nothing outside itself, and sends mail only to rehearsal.recipients.';

@@ -60,7 +60,7 @@ export function edgeSpecs(facts: EdgeFacts): EdgeSpec[] {
     ...sessionSpecs('managesieve', facts.config.managesieve.listen, facts),
     { name: 'http', entry: new URL('http/worker.ts', import.meta.url), config: () => httpWorkerConfig(facts) },
   ];
-  if (isRehearsal()) return listening;
+  if (isRehearsal() && facts.config.rehearsal.recipients.length === 0) return listening;
   return [
     ...listening,
     {
@@ -219,6 +219,7 @@ function courierWorkerConfig(config: MailConfig): CourierWorkerConfig {
     isDnsTrusted: config.dns.trusted,
     connectionsMax: courier.connectionsMax,
     sources: courier.sources,
+    onlyTo: isRehearsal() ? config.rehearsal.recipients : undefined,
     listening: smtp.listen.map(({ host, port, proxyProtocol, trusted }) => {
       return { host, port, proxiesTrusted: proxyProtocol ? trusted : [] };
     }),

@@ -41,6 +41,7 @@ export default {
   endpoints: async () => (await import('../../cluster/admin/endpoints.ts')).endpoints,
   async commands({ configSchema, version, features }) {
     const { clusterCliRows } = await import('../../cluster/admin/cli/cli-rows.ts');
+    const { forkRow } = await import('../../cluster/admin/cli/fork-row.ts');
     const { clusterWording } = await import('../../actors/admin/cluster-wording.ts');
     const { keepFirstSettings } = await import('../../runtime/config/first-settings.ts');
     const { newClusterSettings, splitSets } = await import('../../actors/base/settings/seeds.ts');
@@ -62,7 +63,8 @@ export default {
       clusterWording,
     );
     const drill = drillRow(async (words) => (await import('../local-cluster/programs.ts')).runDrill(words));
-    return [...rows, haproxyRow(clusterListeners), drill];
+    const fork = forkRow(async () => (await import('../fork-node.ts')).forker);
+    return [...rows, fork, haproxyRow(clusterListeners), drill];
   },
   lifeCycle: 'The cluster map describes only nodes and shards.',
 } satisfies Feature;

@@ -32,7 +32,6 @@ import {
   type SharedListeners,
 } from './join-protocol.ts';
 import { secretHashOf } from './token.ts';
-import { isRehearsal } from '../../runtime/node/rehearsal.ts';
 
 export interface JoinEndpointOptions {
   /** Routed: the cluster's actor may be led elsewhere. */
@@ -40,6 +39,8 @@ export interface JoinEndpointOptions {
   readonly clock: Clock;
   /** Default: the server. */
   readonly application?: Application | undefined;
+  /** The joining node then becomes part of a test cluster too. */
+  readonly isRehearsal?: boolean;
   /** The member's own, PEM: the CA's is sealed for it. */
   key(): string;
   readonly planOf: (map: ClusterMap, newcomer: Newcomer) => MemberPlan;
@@ -132,7 +133,7 @@ export async function answerJoin(value: unknown, options: JoinEndpointOptions): 
     ...(admitted?.isStandby === true ? { isStandby: true } : {}),
     nodes: map.nodes.filter(({ state }) => state !== 'removed').map((each) => ({ id: each.id, address: each.address })),
     plan,
-    ...(isRehearsal() ? { isRehearsal: true } : {}),
+    ...(options.isRehearsal === true ? { isRehearsal: true } : {}),
     ...(options.listeners === undefined ? {} : { listeners: options.listeners }),
   };
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
-import { applicationOf } from '../../runtime/store/data-header-file.ts';
+import { applicationOf, holdsRehearsal } from '../../runtime/store/data-directory.ts';
 import { commitPendingTokens } from '../admin/pending-tokens.ts';
 import { caHash } from '../identity/certificates.ts';
 import type { Identity } from '../identity/identity-files.ts';
@@ -44,6 +44,7 @@ export class JoinService {
       commands,
       clock,
       application: applicationOf(options.directory) ?? undefined,
+      isRehearsal: holdsRehearsal(options.directory),
       planOf,
       listeners,
       key: () => identity().key,

@@ -6,7 +6,6 @@ import { formatSize } from '../base/sizes.ts';
 import type { CliRow } from '../cli/cli-row.ts';
 import { formatCount, formatDuration, formatPlural, formatTime } from '../cli/units.ts';
 import { clusterPort, type ClusterSummary, type NodeProblem } from '../node/cluster-port.ts';
-import { isRehearsal } from '../node/rehearsal.ts';
 import { adminRow, type EndpointContext } from './admin-row.ts';
 
 /** The runtime's part of `core.inspect('status')`. */
@@ -14,6 +13,7 @@ export interface OwnStatus {
   readonly node: string;
   readonly version: string;
   readonly dataDirectory: string;
+  readonly isRehearsal?: boolean;
   readonly startedAtMs: number;
   readonly shards: number;
   /** Facts of the store by name; names in `…Bytes` are shown as sizes. */
@@ -28,7 +28,6 @@ export interface OwnStatus {
 
 interface Overview extends OwnStatus {
   readonly nowMs: number;
-  readonly isRehearsal?: boolean;
   readonly cluster: readonly string[];
 }
 
@@ -85,7 +84,7 @@ export async function overviewOf<Own extends OwnStatus>(
   const problems = [...own.filter((problem) => !isListed(problem)), ...cluster.problems];
   return {
     ...(status as Omit<Own, 'problems' | 'warnings'>),
-    isRehearsal: isRehearsal(),
+    isRehearsal: status.isRehearsal === true,
     deadLetters,
     problems,
     warnings,
@@ -120,7 +119,7 @@ export function statusLines(
   status: Overview,
   given: readonly Fact[],
   withoutProblems = 'healthy',
-  rehearsalNotice = 'This node changes nothing outside its own cluster.',
+  rehearsalNotice = 'This is a test cluster. It runs no effects and makes no backups.',
 ): string[] {
   const { problems, warnings = [] } = status;
   const facts: Fact[] = [

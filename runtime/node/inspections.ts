@@ -102,6 +102,7 @@ async function status(facts: NodeFacts, startedAtMs: number) {
     node,
     version,
     dataDirectory: core.directory.path,
+    isRehearsal: core.directory.header.isRehearsal === true,
     startedAtMs,
     shards: core.directory.header.shardCount,
     store: { sizeBytes, freeBytes, ...conversionFacts(stored) },

@@ -32,6 +32,7 @@ import {
   dataMissing,
   dataOfOtherApplication,
   dataTooNew,
+  forkUnfinished,
   restoreUnfinished,
 } from './store-errors.ts';
 
@@ -41,6 +42,8 @@ const storeName = 'store.lmdb';
 const journalName = 'journal';
 /** Exists while `ringpost restore` fills the directory (`../backup/restore/directory.ts`). */
 export const restoreMarkerName = 'restore-unfinished';
+/** Exists while `ringpost cluster fork` exchanges the files (`directory-swap.ts`). */
+export const swapOrderName = 'fork-unfinished';
 /**
  * The version of the overall layout; rows have their own versions. Format 2 added the journal. In format 3, values may be
  * compressed or encrypted frames. A new store has this format, and an existing one gets it through `raiseFormat`.
@@ -110,9 +113,10 @@ export function requireApplication(path: string, application: Application): void
 
 export const hasUnfinishedRestore = (path: string): boolean => existsSync(join(path, restoreMarkerName));
 
-/** @throws {OperationError} if `ringpost restore` began in this directory and did not finish */
+/** @throws {OperationError} if `ringpost restore` or `ringpost cluster fork` began in this directory and did not finish */
 export function requireNoUnfinishedRestore(path: string): void {
   if (hasUnfinishedRestore(path)) throw restoreUnfinished(path);
+  if (existsSync(join(path, swapOrderName))) throw forkUnfinished(path);
 }
 
 export class DataDirectory {

@@ -62,6 +62,13 @@ export function restoreUnfinished(path: string): OperationError {
   });
 }
 
+export function forkUnfinished(path: string): OperationError {
+  return refused('forkUnfinished', {
+    problem: `"ringpost cluster fork" was interrupted while it exchanged the files in ${path}.`,
+    fix: 'run the same command again.',
+  });
+}
+
 /** Peers reject a node that has lost writes it acknowledged, so a cluster member cannot be restored from a backup. */
 const rebuild =
   'if other nodes hold replicas, move the data directory aside and join with a new node name ("ringpost token create" shows how). ' +

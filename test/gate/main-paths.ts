@@ -114,6 +114,10 @@ const otherPaths: Readonly<Record<string, MainPath>> = {
     title: 'three nodes keep a message when the node that accepted it is killed, and accept more',
   },
   restore: { drill: 'drill-backup' },
+  'a test cluster': inProcess(
+    'fork',
+    'a fork of an encrypted node has its mail, contacts no outside system, and can be undone',
+  ),
   'sending an invitation': inProcess('small-features', 'an invitation reaches the calendar of a colleague'),
   'answering an invitation': inPeers(
     'browser/calendar',

@@ -79,6 +79,12 @@ export const allowances: readonly Allowance[] = [
     because: 'it creates and checks the data directory',
   },
   {
+    place: 'runtime/store/directory-swap.ts',
+    effects: ['files'],
+    because: 'it exchanges the files of a data directory',
+  },
+  { place: 'app/fork-node.ts', effects: ['files'], because: 'it builds a test cluster inside the data directory' },
+  {
     place: 'runtime/backup/restore/directory.ts',
     effects: ['files'],
     because: 'it prepares the directory of a restore',

@@ -29,8 +29,8 @@ function Console({ signOut }: Session): VNode<any> {
     h(
       Notice,
       { tone: 'warning' },
-      h('strong', null, 'Rehearsal of a restore. '),
-      'This node sends no mail and changes nothing outside its own cluster.',
+      h('strong', null, 'Test cluster. '),
+      'It changes nothing outside itself, and sends mail only to rehearsal.recipients.',
     );
   const banner = [rehearsal, h(Impacts, null)];
   return h(WhoamiContext.Provider, { value: whoami }, h(Shell, { base: '/console', pages, user, signOut, banner }));

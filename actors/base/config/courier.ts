@@ -34,6 +34,16 @@ export const courierConfig = configPart({
           'lists these terms, except for private addresses.',
       }),
     },
+    rehearsal: {
+      recipients: field<readonly string[]>({
+        default: '',
+        form: 'email addresses, separated by commas or as a list, or empty',
+        read: (value) => entriesOf(value)?.map(parseRecipient),
+        does:
+          'The only outside addresses to which a node of a test cluster sends mail. Mail to any other stays in the queue. ' +
+          'A real node ignores this key.',
+      }),
+    },
     shutdown: {
       graceMs: milliseconds({
         default: 60_000,
@@ -47,6 +57,11 @@ export const courierConfig = configPart({
     },
   }),
 });
+
+function parseRecipient(entry: string): string {
+  if (/^[^\s@*]+@[^\s@*]+$/.test(entry)) return entry.toLowerCase();
+  throw new InvalidValueError(`${JSON.stringify(entry)} is not a complete email address`);
+}
 
 function parseSourceAddress(entry: string): SourceAddress {
   const equals = entry.indexOf('=');

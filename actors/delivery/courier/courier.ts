@@ -41,7 +41,7 @@ import { opportunisticTls, type TlsPolicy } from './tls-policy.ts';
 import { stopping } from './verdicts.ts';
 import { DomainScheduler } from './domain-scheduler.ts';
 
-export interface CourierOptions extends PolicyOptions {
+export interface CourierOptions extends PolicyOptions, Pick<DialogueContext, 'onlyTo'> {
   readonly core: CoreApi;
   readonly courier: CourierId;
   readonly hostname: string;
@@ -192,7 +192,15 @@ class Courier implements CourierHandle {
       relayHostOf,
       smtpPort: options.smtpPort ?? 25,
     };
-    this.#context = { core, clock, limits, dialer, hostname, isLoopback: options.isLoopback ?? isLoopback };
+    this.#context = {
+      core,
+      clock,
+      limits,
+      dialer,
+      hostname,
+      onlyTo: options.onlyTo,
+      isLoopback: options.isLoopback ?? isLoopback,
+    };
   }
 
   start(): void {

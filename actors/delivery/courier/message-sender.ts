@@ -49,6 +49,8 @@ export interface DialogueContext {
   readonly dialer: Omit<DialerContext, 'open' | 'isOver'>;
   readonly hostname: string;
   readonly isLoopback: (ip: string) => boolean;
+  /** Set in a test cluster: a message is deferred unless all its recipients are among these lower-case addresses. */
+  readonly onlyTo?: readonly string[] | undefined;
 }
 
 export class MessageSender {
@@ -122,6 +124,7 @@ export class MessageSender {
 
   /** Returns a result without recipients for a message that goes back to the queue as not attempted. */
   async send(job: Job): Promise<AttemptResult> {
+    if (!this.#maySend(job)) return uniformResult(job, 'deferred', notListed, { ...nowhere, tookMs: 0 });
     const startMs = this.#context.clock.monotonicMs();
     this.#hasSentDot = false;
     this.#isTakenBack = false;
@@ -139,6 +142,11 @@ export class MessageSender {
     // The rest of the batch returns to the queue, which sends it at the lower rate. With a verdict it is deferred unsent.
     if (this.#verdict === null && isSenderThrottled(result)) this.#stop ??= stopping;
     return isHandedBack ? attemptResult(job, [], this.#placeSince(startMs)) : result;
+  }
+
+  #maySend({ recipients }: Job): boolean {
+    const { onlyTo } = this.#context;
+    return onlyTo === undefined || recipients.every(({ address }) => onlyTo.includes(address.toLowerCase()));
   }
 
   #interrupt(why: Reply): void {
@@ -290,7 +298,7 @@ export class MessageSender {
 
   #beginNext(session: Session, job: Job): void {
     const next = this.#callbacks.waiting()[0];
-    if (next === undefined || !session.extensions.pipelining || !isAlongWith(next, job)) return;
+    if (next === undefined || !session.extensions.pipelining || !isAlongWith(next, job) || !this.#maySend(next)) return;
     const content = this.#contents.ready(next);
     if (content === null || !fits(session, content)) return;
     const transaction = this.#transaction(session, next, content);
@@ -346,7 +354,7 @@ export class MessageSender {
   }
 
   #dialerContext({ report, tlsDemand }: Leg): DialerContext {
-    const { dialer, clock, hostname, isLoopback } = this.#context;
+    const { dialer, clock, hostname, isLoopback, onlyTo } = this.#context;
     const limits = stepLimits(this.#context.limits, this.#callbacks.attemptMsMax(), 0);
     const holds = (cut: (() => void) | null): void => {
       this.#cutOpen = cut;
@@ -356,7 +364,7 @@ export class MessageSender {
       ...dialer,
       policies,
       tlsDemand,
-      open: { hostname, clock, limits, isLoopback, holds },
+      open: { hostname, clock, limits, isLoopback, holds, runsInRehearsal: onlyTo !== undefined },
       isOver: () => this.#over !== null,
     };
   }
@@ -381,6 +389,7 @@ const isDeferred = ({ outcome }: RecipientResult): boolean => outcome === 'defer
 const fits = ({ extensions }: Session, content: MailContent): boolean => extensions.smtpUtf8 || !content.hasUtf8Header;
 
 const unreadable = noReply('4.3.0', 'the stored message could not be read');
+const notListed = noReply('4.7.0', 'not attempted: a test cluster sends only to rehearsal.recipients');
 const tooLate = noReply('4.4.7', 'the attempt timed out');
 const notBegun = noReply('4.4.7', 'not attempted: earlier messages on the connection took too long');
 

@@ -47,6 +47,8 @@ export interface OpenContext {
   readonly isLoopback: (ip: string) => boolean;
   /** Told what may be cut off meanwhile, and null when nothing more. */
   readonly holds: (cut: (() => void) | null) => void;
+  /** Without this, a rehearsal does not connect. */
+  readonly runsInRehearsal?: boolean;
 }
 
 /** `connect`: nothing answered; `tls`: STARTTLS or the handshake failed; `refused`: the server does not want us now. */
@@ -62,7 +64,8 @@ export interface Opened {
 }
 
 export async function openSession(target: OpenTarget, context: OpenContext): Promise<Opened> {
-  const socket = isRehearsal() ? new Error('a rehearsal connects to no mail server') : await connected(target, context);
+  const isBarred = isRehearsal() && context.runsInRehearsal !== true;
+  const socket = isBarred ? new Error('a rehearsal connects to no mail server') : await connected(target, context);
   return socket instanceof Error
     ? { result: { step: 'connect', reply: unconnected(socket, target) }, tls: null }
     : await introduced(socket, target, context);

@@ -25,6 +25,8 @@ export interface CourierWorkerConfig {
   readonly connectionsMax: number;
   /** `courier.sources` */
   readonly sources: readonly SourceAddress[];
+  /** `rehearsal.recipients`, in a test cluster. */
+  readonly onlyTo: readonly string[] | undefined;
   /** The SMTP listeners of this node. */
   readonly listening: readonly Listening[];
   readonly logLevel: string;
@@ -50,6 +52,7 @@ runEdgeWorker<CourierWorkerConfig>((core, config, name) => {
     isDnsTrusted: config.isDnsTrusted,
     connectionsMax,
     sources,
+    onlyTo: config.onlyTo,
     submit: (mail) => submitReport(context, mail, principal),
     isShaped: () => shaping.isOn(),
     keepsUndeliverable: () => keeping.isOn(),

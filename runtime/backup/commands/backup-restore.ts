@@ -96,13 +96,6 @@ export async function runRestore(cli: Cli, input: Input, server: Server, restore
 const restoreKey = /^\s*((store|s3|httpClient)\.|(data|node\.id)\s*=)/;
 
 function refuseServerOptions(input: Input): void {
-  if (input.flag('rehearsal')) {
-    throw wrongUsage({
-      problem:
-        '--rehearsal does not apply to the backup of a library cluster, because Ringpost cannot limit what your program does.',
-      fix: 'leave it out and pass runEffects: false to startNode, or test the backup with "ringpost backup verify".',
-    });
-  }
   const unused = input.options('set').find((set) => !restoreKey.test(set));
   if (unused === undefined) return;
   throw wrongUsage({

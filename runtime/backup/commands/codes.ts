@@ -24,12 +24,13 @@ export const keyFileExists = (path: string): OperationError =>
     fix: 'keep using this key, or choose another file name.',
   });
 
-export type Interruptible = 'backup' | 'library backup' | 'restore' | 'verification';
+export type Interruptible = 'backup' | 'library backup' | 'restore' | 'fork' | 'verification';
 
 const afterInterruption: Readonly<Record<Interruptible, string>> = {
   backup: 'It reuses the message bodies that reached the target.',
   'library backup': 'Earlier backups are unchanged.',
   restore: 'The data directory cannot be started until it has finished.',
+  fork: 'The data directory is unchanged.',
   verification: 'The backup is unchanged.',
 };
 

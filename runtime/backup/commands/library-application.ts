@@ -31,12 +31,14 @@ const libraryApplication: Application = {
     ...list,
     unknown: ['The rows of a library cluster are not compared.'],
   }),
-  restoreAdvice({ isStoreEncrypted }) {
+  restoreAdvice({ isStoreEncrypted, isRehearsal }) {
     const key = isStoreEncrypted ? ', and the store key in config' : '';
     return [
       `Start your program with this directory as data${key}. Pass no seeds and no token.`,
       'Pending notices and due timers then run. Other nodes join with empty directories and a new token.',
-      'Pending effects run too, and call your services. For a test, pass runEffects: false to startNode.',
+      isRehearsal
+        ? 'REHEARSAL: This is a test cluster. It runs no effects and makes no backups, and it cannot become a real one.'
+        : 'Pending effects run too, and call your services. For a test, restore with --rehearsal.',
     ];
   },
   salvageAdvice: (from) => [

@@ -32,5 +32,7 @@ export const libraryHelp: BackupHelp = {
   },
   secondOptions: [],
   exactOptions: [],
-  rehearsalOptions: [],
+  rehearsalOptions: [
+    { flags: '--rehearsal', summary: 'make a node for tests, which runs no effects and makes no backups' },
+  ],
 };

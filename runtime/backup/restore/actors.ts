@@ -7,6 +7,7 @@ import { runtimeRowVersion, timerKeys } from '../../actor/turn.ts';
 import { type ShardId, shardId } from '../../base/ids.ts';
 import { decodeRow, encodeRow } from '../../codec/row.ts';
 import { referenceOps } from '../../store/bodies.ts';
+import { isCovered } from '../../store/body-locations.ts';
 import { bodyHeadKey } from '../../store/body-rows.ts';
 import {
   below,
@@ -94,13 +95,17 @@ async function findSuspects(restore: ActorsRestore): Promise<ReadonlyMap<string,
       if (!batches.store.has(noticeKey(shard, key, tag))) batches.add(referenceOps(hash, owner, false));
       continue;
     }
-    if (batches.store.has(bodyHeadKey(hash)) && !damage.lostRowsBelow(shard, statePrefix(shard, kind, key))) continue;
+    if (hasBody(batches, hash, owner) && !damage.lostRowsBelow(shard, statePrefix(shard, kind, key))) continue;
     const actors = kinds.get(kind) ?? new Map<string, Suspects>();
     kinds.set(kind, actors);
     actors.set(key, (actors.get(key) ?? new Map<string, string>()).set(tag, hash));
   }
   return kinds;
 }
+
+/** Only a fork has bodies in object storage. */
+const hasBody = ({ store }: BatchedStore, hash: string, owner: readonly KeyPart[]): boolean =>
+  store.has(bodyHeadKey(hash)) || isCovered(store, hash, owner);
 
 /** The row of the notice or dead letter that owns a reference. */
 function noticeKey(shard: ShardId, owner: string, tag: string): RowKey {
@@ -195,7 +200,7 @@ class ActorRows implements RestoredActor {
   }
 
   keepBody({ hash }: BodyRef, tag: string): boolean {
-    const isStored = this.#batches.store.has(bodyHeadKey(hash));
+    const isStored = hasBody(this.#batches, hash, [this.#shard, this.#kind.kind]);
     if (!isStored) this.#release(hash, tag);
     this.#suspects.delete(tag);
     return isStored;

@@ -23,9 +23,12 @@ export type Transport = (request: HttpRequest) => Promise<HttpResponse>;
 
 const client = new HttpClient();
 
+/** A test cluster reads the objects of its original. */
 export const httpTransport: Transport = ({ origin, truncates = false, responseBytesMax = Infinity, ...request }) =>
-  client.send({ ...request, url: origin, responseBytesMax }).catch((error: unknown) => {
-    const start = truncates && error instanceof HttpError && error.kind === 'tooLarge' ? error.partial() : null;
-    if (start === null || start.status >= 300) throw error;
-    return start;
-  });
+  client
+    .send({ ...request, url: origin, responseBytesMax, ...(request.method === 'GET' && { runsInRehearsal: true }) })
+    .catch((error: unknown) => {
+      const start = truncates && error instanceof HttpError && error.kind === 'tooLarge' ? error.partial() : null;
+      if (start === null || start.status >= 300) throw error;
+      return start;
+    });

@@ -138,8 +138,7 @@ void test('backups are listed, pruned, verified and salvaged, and damage is repo
   await screen(`backup prune ${from}`, 'wrongUsage');
   assert.match(await screen(`backup prune ${from} --keep daily=1`), /Removed 1 backup, kept 1/);
   assert.match(await screen(`backup verify ${from} --scratch ${newPath(t)}`), /matches its manifest/);
-  for (const option of ['--rehearsal', '--set mesh.listen=off'])
-    await screen(`restore ${from} ${option}`, 'wrongUsage');
+  await screen(`restore ${from} --set mesh.listen=off`, 'wrongUsage');
   assert.equal(existsSync(restored), false);
 
   await screen(`backup salvage --data ${data} --to ${salvaged}`);

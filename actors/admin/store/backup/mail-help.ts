@@ -61,7 +61,7 @@ export const mailHelp: BackupHelp = {
   rehearsalOptions: [
     {
       flags: '--rehearsal',
-      summary: 'make a node for tests, which never sends mail or changes anything outside its cluster',
+      summary: 'make a node for tests, which changes nothing outside its cluster',
     },
   ],
 };

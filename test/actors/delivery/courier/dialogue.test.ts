@@ -43,6 +43,27 @@ void test('many mails go over one connection, with RSET after an error, and QUIT
   assert.ok(core.commands.filter(({ command }) => command.kind === 'finish').length <= 2);
 });
 
+void test('a test cluster names no recipient to a server unless all of the message are listed', async (t) => {
+  const { core, remote } = await courierWorld(t, { onlyTo: ['tess@there.example'] });
+  const server = await remote('there.example');
+  const recipients = [
+    'Tess@there.example',
+    'bob@there.example',
+    ['tess@there.example', 'cy@there.example'],
+    'tess@there.example',
+  ];
+  const jobs = recipients.map((to) => core.mail('there.example', { to }));
+  await until(() => jobs.every((job) => core.attemptOf(job) !== undefined));
+  assert.deepEqual(
+    jobs.map((job) => core.resultOf(job)?.outcome),
+    ['delivered', 'deferred', 'deferred', 'delivered'],
+  );
+  assert.deepEqual(
+    server.lines.filter((line) => line.startsWith('RCPT')),
+    ['RCPT TO:<Tess@there.example>', 'RCPT TO:<tess@there.example>'],
+  );
+});
+
 void test('451 is deferred, and the next attempt delivers: greylisting', async (t) => {
   const { core, remote } = await courierWorld(t);
   await remote('there.example', { RCPT: ['451 4.7.1 come back', '250 ok'] });
