@@ -28,6 +28,30 @@ export const tieringMutants: readonly Mutant[] = [
     edits: [{ file: shardTiering, find: "change.delete(['upload', name]);", put: '' }],
   },
   {
+    name: 'tiering: a copy of the cluster sweeps the objects of its original',
+    given,
+    seenAs: /a copy of the cluster deleted/,
+    edits: [
+      {
+        file: 'runtime/objects/tier/sweep.ts',
+        find: 'if (orphans.length > 0 && !(await parts.isSoleOwner())) return deleted;',
+        put: '',
+      },
+    ],
+  },
+  {
+    name: 'tiering: an unknown heartbeat is taken for an own one',
+    given,
+    seenAs: /a copy of the cluster deleted/,
+    edits: [
+      {
+        file: 'actors/operations/object-storage/object-owner.ts',
+        find: 'return latest === undefined || number > latest.number ||',
+        put: 'return latest !== undefined &&',
+      },
+    ],
+  },
+  {
     name: 'tiering: retired while referenced',
     given,
     seenAs: unreadable,

@@ -2,10 +2,9 @@
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { storeThrottling } from '../../../runtime/objects/tier/codes.ts';
 import type { ObjectStore } from '../../../runtime/objects/object-store.ts';
-import type { Life } from '../../../library/simulator/machine.ts';
 import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
-import { nature } from '../../../library/simulator/timeline.ts';
+import { nature, type Owner } from '../../../library/simulator/timeline.ts';
 
 export const bucketUrl = 's3://bucket/mail';
 
@@ -52,7 +51,10 @@ export class SimBucket {
   }
 
   /** @param sending called before each request leaves the node */
-  clientOf(life: Life, sending: (request: Request, name: string) => void): ObjectStore {
+  clientOf(
+    life: Owner & { readonly isOver?: boolean },
+    sending: (request: Request, name: string) => void,
+  ): ObjectStore {
     const send = <T>(request: Request, name: string, act: (isCorrupting: boolean) => T): Promise<T> => {
       if (life.isOver) return new Promise(() => undefined);
       sending(request, name);
@@ -82,7 +84,7 @@ export class SimBucket {
     };
   }
 
-  #send<T>(life: Life, request: Request, act: (isCorrupting: boolean) => T): Promise<T> {
+  #send<T>(life: Owner, request: Request, act: (isCorrupting: boolean) => T): Promise<T> {
     const { timeline } = this.#world;
     const dice = this.#dice;
     const fault = this.#faultOf(request);

@@ -1,4 +1,6 @@
-/** The production mover, sweep, recall and reader on one incarnation of a simulated node. Only their pace is the simulator's. */
+/** The production mover, heartbeats, sweep, recall and reader on one incarnation of a simulated node. Only their pace is the simulator's. */
+import { Ownership } from '../../../actors/operations/object-storage/ownership.ts';
+import type { Actors } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { ObjectStore } from '../../../runtime/objects/object-store.ts';
 import { ObjectJobs } from '../../../runtime/objects/tier/jobs.ts';
@@ -14,8 +16,13 @@ import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimNode } from '../../../library/simulator/sim-node.ts';
 import { bucketUrl } from './sim-bucket.ts';
 
-const key: ObjectKey = { id: 'k1', secret: Buffer.alloc(32, 7).toString('base64url'), url: bucketUrl, generation: 1 };
-const keys: ClusterKeys = { byId: async () => key, current: async () => key, all: async () => [key] };
+export const key: ObjectKey = {
+  id: 'k1',
+  secret: Buffer.alloc(32, 7).toString('base64url'),
+  url: bucketUrl,
+  generation: 1,
+};
+export const keys: ClusterKeys = { byId: async () => key, current: async () => key, all: async () => [key] };
 /** Shorter than a slow upload, so that some commits come too late. */
 const uploadMsMax = 1_500;
 
@@ -26,6 +33,8 @@ export interface TierNodeOptions {
   readonly life: Life;
   readonly dice: Dice;
   readonly store: ObjectStore;
+  readonly name: string;
+  readonly actors: Actors;
   readonly policy: () => Policy | null;
   /** True if this round is to recall a shard's bodies. */
   readonly wantsRecall: () => boolean;
@@ -36,6 +45,7 @@ export interface TierNodeOptions {
 
 export class TierNode {
   readonly mover: Mover;
+  readonly ownership: Ownership;
   readonly #o: TierNodeOptions;
   readonly #parts: TierParts;
   readonly #jobs: ObjectJobs;
@@ -58,12 +68,15 @@ export class TierNode {
       clock,
       random: dice.split('names'),
       policy,
-      isSoleOwner: async () => true,
+      isSoleOwner: () => this.ownership.isSoleOwner(),
       ledShards: () => node.tiering.ledShards(),
       readBody: (hash) => node.readBody(hash),
       isLocated: () => false,
       report: () => undefined,
     };
+    const origin = { fingerprint: 'disk', wasCopied: false };
+    const { actors, name } = options;
+    this.ownership = new Ownership({ ...this.#parts, actors, node: name, origin, isSupported: async () => true });
     this.mover = new Mover(this.#parts);
     // A recall requires that `objects.url` is unset. Here it runs as if the operator had unset it only for a moment.
     const unset = (current: Policy | null): Policy | null => current && { ...current, url: '' };
@@ -71,7 +84,13 @@ export class TierNode {
   }
 
   async run(isOver: () => boolean): Promise<void> {
-    await Promise.all([this.#repeat(() => this.mover.round(), isOver), this.#repeat(() => this.#operate(), isOver)]);
+    const beat = async (): Promise<void> => {
+      const policy = this.#o.policy();
+      if (policy !== null) await this.ownership.beat(policy);
+    };
+    await Promise.all(
+      [() => this.mover.round(), () => this.#operate(), beat].map((work) => this.#repeat(work, isOver)),
+    );
   }
 
   async #repeat(work: () => Promise<void>, isOver: () => boolean): Promise<void> {

@@ -2,6 +2,7 @@
  * The part that the mix `tiering` adds to an ordinary run: an object store with faults, a mover on every node, clients that share
  * bodies, and faults that are aimed at the steps of an upload, a deletion and a recall.
  */
+import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Policy } from '../../../runtime/objects/tier/parts.ts';
 import { Edge } from '../clients/edge.ts';
 import { scheduleFaults } from '../faults.ts';
@@ -9,6 +10,7 @@ import type { FaultKind } from '../plan.ts';
 import type { Machine } from '../../../library/simulator/machine.ts';
 import type { Dice } from '../../../library/simulator/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
+import { runForkedCluster } from './forked-cluster.ts';
 import { SharingClient } from './sharing-client.ts';
 import { bucketUrl, type Request, SimBucket } from './sim-bucket.ts';
 import { TierLedger } from './tier-ledger.ts';
@@ -21,6 +23,7 @@ const aimedKinds: readonly FaultKind[] = ['kill', 'powerLoss', 'pause', 'partiti
 /** Above the numbers of the plan's faults and of a backup's. */
 const firstAimedNumber = 2_000;
 const checkEveryMs = 500;
+const claimMsMax = 5_000;
 const clusterId = 'sim';
 /** A file of the operator, another cluster's object, and one of an earlier generation. */
 const foreignNames = ['sim/1-k1/0/notes.txt', `other/1-k1/0/${'a'.repeat(26)}`, `sim/0-k1/0/${'a'.repeat(26)}`];
@@ -37,6 +40,8 @@ export class TieringRun {
   readonly #clients: readonly SharingClient[];
   readonly #nodes = new Map<Machine, TierNode>();
   readonly #aimed: Set<Step>;
+  readonly #owners: Edge;
+  #hasForked = false;
   #policy: Policy | null = null;
   #isOver = false;
 
@@ -46,6 +51,7 @@ export class TieringRun {
     const { clock } = new Edge(world, 'bucket');
     this.#bucket = new SimBucket(world, () => clock.nowMs());
     for (const name of foreignNames) this.#bucket.objects.set(name, { bytes: new Uint8Array(1), modifiedMs: 0 });
+    this.#owners = new Edge(world, 'owners');
     this.#ledger = new TierLedger(world, this.#bucket);
     this.#clients = ['sharer1', 'sharer2'].map((name) => new SharingClient(world, name));
     this.#aimed = new Set(this.#dice.some(aimedSteps, 2));
@@ -65,6 +71,8 @@ export class TieringRun {
       life,
       dice,
       store,
+      name: machine.id,
+      actors: this.#owners.core,
       policy: () => (this.#isOver || life.isOver ? null : this.#policy),
       wantsRecall: () => this.#policy?.url === '' || (!world.isClosing && dice.chance(0.25)),
       calling: (call) => this.#reached(machine, call),
@@ -87,7 +95,7 @@ export class TieringRun {
   async run(isOver: () => boolean): Promise<void> {
     void this.#watch();
     const clients = this.#clients.map((client) => client.run(isOver));
-    await Promise.all([...clients, this.#bucket.misbehave(), this.#changeSettings()]);
+    await Promise.all([...clients, this.#bucket.misbehave(), this.#changeSettings(), this.#fork()]);
   }
 
   /** Waits until all is tiered, freed and cleaned up. Some runs then recall everything. */
@@ -109,8 +117,36 @@ export class TieringRun {
     this.#setPolicy(policy);
     do {
       await this.#world.timeline.sleep(2 * checkEveryMs);
-      this.left = this.#ledger.whatIsLeft(minBytes, isForeign);
+      this.left = (await this.#claim()) ?? this.#ledger.whatIsLeft(minBytes, isForeign);
     } while (this.left !== null);
+  }
+
+  /** In every third run, a copy of the cluster uses the bucket until the faults end. */
+  async #fork(): Promise<void> {
+    const world = this.#world;
+    if (world.plan.seed % 3 !== 0) return;
+    await world.timeline.sleep(this.#dice.between(0.3, 0.7) * world.plan.activeMs);
+    this.#hasForked = true;
+    world.note('a copy of the cluster starts');
+    const deleting = (name: string): void => world.oracle.fail(`a copy of the cluster deleted ${name}`);
+    await runForkedCluster(world, this.#bucket, this.#drawPolicy(), deleting);
+  }
+
+  /** Does what the operator does if a node reports a copy, and returns that problem. */
+  async #claim(): Promise<string | null> {
+    const running = [...this.#nodes].filter(([machine]) => machine.node !== null).map(([, node]) => node.ownership);
+    const doubting = running.find((ownership) => ownership.problems().length > 0);
+    if (doubting === undefined) return null;
+    const { code } = doubting.problems()[0]!;
+    if (!this.#hasForked) this.#world.oracle.fail(`a cluster without a copy reports ${code}`);
+
+    const claimed = doubting.claim().catch((error: unknown) => {
+      if (!(error instanceof OperationError)) throw error;
+    });
+    // The node may leave the cluster meanwhile, and then never answers.
+    if (await Promise.race([claimed, this.#world.timeline.sleep(claimMsMax)]))
+      this.#world.count('claims of the bucket');
+    return code;
   }
 
   /** Tiering starts when mail already exists, and its limits change once more. */
