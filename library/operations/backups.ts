@@ -52,9 +52,10 @@ export async function backupService({ config, clock, log, map }: OperatedNode): 
 
 /** The endpoints from which a backup command, scheduled or manual, gets its defaults, and to which it reports its success. */
 export async function backupEndpoints(config: LibraryConfig): Promise<readonly AdminRow[]> {
-  const { recordEndpoints, settingsEndpoint } = await import('../../runtime/admin/backup-schedule.ts');
+  const { originEndpoints, recordEndpoints, settingsEndpoint } = await import('../../runtime/admin/backup-schedule.ts');
   return [
     settingsEndpoint(() => Promise.resolve(Object.fromEntries(settingsOf(config)))),
+    ...originEndpoints(backupSchedule.kind),
     ...recordEndpoints(async (_which, core) => {
       await requireFeature({ core }, since);
       return scheduleOf(config);

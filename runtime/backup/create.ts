@@ -23,6 +23,8 @@ export interface BackupJob {
   /** Waits while another backup reads the cluster or the target is locked, instead of failing with `cutInUse` or `backupLocked`. */
   readonly waits?: boolean;
   readonly isScheduled?: boolean;
+  /** Tells the cluster the ID of the backup, and returns whether it has recorded it. */
+  readonly record?: (id: string) => Promise<boolean>;
   /** Stops the job, which then throws the reason. */
   readonly signal: AbortSignal;
   onProgress(progress: CopyProgress): void;
@@ -57,12 +59,19 @@ export async function createBackup(job: BackupJob): Promise<BackupSummary> {
   const writer = await whenFree(job, 'backupLocked', () => job.repository.write(cluster));
   try {
     if (writer.replaces !== null) job.onEvent({ kind: 'resuming', backupId: writer.replaces });
+    const isRecorded = await job.record?.(writer.id);
     const { reading, ...copied } = await copyCut(job, cluster, writer, retry);
     const { programVersion, isScheduled } = job;
     // A new kind or row version may have turned on between the first reading and the cut.
     const latest = cluster.application === 'library' ? await retrying(retry, () => job.source.facts()) : cluster;
     return await writer.commit(
-      { cluster: latest, programVersion, ...(isScheduled && { isScheduled }), ...copied },
+      {
+        cluster: latest,
+        programVersion,
+        ...(isScheduled && { isScheduled }),
+        ...(isRecorded && { isRecorded }),
+        ...copied,
+      },
       reading,
     );
   } catch (error) {

@@ -10,7 +10,7 @@ import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { until } from '../../drill/harness/wait.ts';
 import type { FakeS3 } from '../support/fake-s3.ts';
 import { onlyInLongRun } from '../support/long-run.ts';
-import { ann, ownedBy, tempDir } from '../support/process-place.ts';
+import { ann, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
 import { sendByHttp } from '../compatibility/site.ts';
 import {
   attempt,
@@ -163,3 +163,34 @@ void test(
     match(await run(dataDir, 'objects status'), /no problems/);
   },
 );
+
+void test('the schedule of a copy prunes no backup of its original, and raises an alert until a claim', async (t) => {
+  const target = join(tempDir(t), 'backups');
+  const stopped = await nodeFor(t, { sets: [`dns.servers=127.0.0.1:${await steadyPort()}`] });
+  const { dataDir } = stopped.spec;
+  await set(stopped, {
+    'backup.every': 'none',
+    'backup.target': target,
+    'alerts.checkEvery': '200ms',
+    'alerts.fireAfter': '0',
+  });
+  await stopped.stop();
+  cpSync(dataDir, `${dataDir}2`, { recursive: true });
+  const original = ownedBy(t, await stopped.restart());
+  const { id } = JSON.parse(await run(dataDir, 'backup create --json'));
+  await original.stop();
+
+  const copy = ownedBy(t, await stopped.restart({ dataDir: `${dataDir}2` }));
+  await set(copy, { 'backup.verifyEvery': 'none', 'backup.every': '1d' });
+  await untilShown(copy, 'status', 'StorageShared');
+  match(await run(copy.spec.dataDir, 'status'), /fix: .*backup prune --claim/);
+  match((await attempt(copy.spec.dataDir, 'backup prune --claim')).stderr, new RegExp(`A copy made 1 backup.*${id}`));
+  // A changed setting ends the wait for the next attempt.
+  await set(copy, { 'backup.rate': '1G' });
+  await until(
+    'the problem ends',
+    async () => !(await run(copy.spec.dataDir, 'status')).includes('backupTargetShared'),
+    waitMsMax,
+    250,
+  );
+});

@@ -415,6 +415,20 @@ export const backupAlerts: RuleTable = {
     find: (facts) => findingsOf(withCode(facts, 'backupOverdue', 'backupVerifyOverdue', 'backupNodeUnknown')),
     isKnown: areLeadersSurveyed,
   },
+  StorageShared: {
+    severity: 'warning',
+    find: (facts) =>
+      findingsOf(
+        withCode(
+          facts,
+          'backupTargetShared',
+          'secondBackupTargetShared',
+          'objectStoreShared',
+          'objectOwnerUnconfirmed',
+        ),
+      ),
+    isKnown: areLeadersSurveyed,
+  },
   SecondBackupOverdue: {
     severity: 'warning',
     find: (facts) =>

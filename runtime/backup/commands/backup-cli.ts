@@ -94,6 +94,7 @@ const targetRows = (program: BackupProgram, help: BackupHelp): readonly CliRow[]
       },
       { flags: '--wait', summary: 'wait up to ten minutes while the target is in use' },
       { flags: '--now', summary: 'apply the policy in full, without the delay of a day or a week' },
+      { flags: '--claim', summary: 'prune again after a copy of the cluster has made backups at this target' },
       { flags: '--dry-run', summary: 'show what would be removed, and change nothing' },
       progressOption,
     ],

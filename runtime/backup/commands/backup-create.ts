@@ -16,6 +16,7 @@ import { applicationFor } from './library-application.ts';
 import { nodeSource } from './node-source.ts';
 import { recordBackup } from './schedule-admin.ts';
 import type { Server } from './server.ts';
+import { recordOwnBackup } from './shared-target.ts';
 import { isLibraryNode, isScheduledJob, openTarget } from './target-options.ts';
 
 const notEncrypted = (contents: string): string =>
@@ -42,6 +43,7 @@ export async function runCreate(cli: Cli, input: Input, server: Server): Promise
     repository,
     bytesPerSecond: rate ?? Number(settings['backup.rate'] ?? 0),
     waits: input.flag('wait'),
+    record: (backupId) => recordOwnBackup(cli, backupId),
   });
   const { id, startedMs, finishedMs } = summary;
   const isComplete = summary.omitted.length === 0;
@@ -56,7 +58,7 @@ function throwIfNotRunning(error: unknown): void {
   if (error instanceof OperationError && error.code === 'notRunning') throw error;
 }
 
-interface BackupOrder extends Pick<BackupJob, 'source' | 'bytesPerSecond' | 'waits'> {
+interface BackupOrder extends Pick<BackupJob, 'source' | 'bytesPerSecond' | 'waits' | 'record'> {
   readonly repository: Repository;
   readonly application: BackupApplication;
 }

@@ -10,6 +10,7 @@ import { startProgress } from '../../cli/progress.ts';
 import { formatPlural, formatTime } from '../../cli/units.ts';
 import { defaultKeepPolicy, formatKeepPolicy, keepsFewer, parseKeepPolicy } from '../schedule/keep-policy.ts';
 import type { TargetServer } from './server.ts';
+import { originJudge } from './shared-target.ts';
 import { isScheduledJob, openTarget } from './target-options.ts';
 
 /** A scheduled prune delays the next backup while it waits. */
@@ -17,7 +18,7 @@ const lockWaitMsMax = 600_000;
 const example = '--keep daily=7,weekly=4,monthly=12';
 
 export async function runPrune(cli: Cli, input: Input, server: TargetServer): Promise<void> {
-  const { repository, settings } = await openTarget(cli, input, 'from', { server, acceptsLibrary: true });
+  const { repository, location, settings } = await openTarget(cli, input, 'from', { server, acceptsLibrary: true });
   const isLibrary = repository.application === 'library';
   if (isLibrary && input.option('keep') === null && !('backup.keep' in settings))
     throw wrongUsage({ problem: 'No running node has a retention policy for this target.', fix: `add ${example}.` });
@@ -40,7 +41,8 @@ export async function runPrune(cli: Cli, input: Input, server: TargetServer): Pr
   const appliesMs =
     spares && keepsFewer(policy, usual) ? (await repository.firstUseMs(policy, { isDryRun })) + dayMs : 0;
   const alsoKept = appliesMs > cli.clock.nowMs() ? (parseKeepPolicy(usual) ?? { ...keep, last: Infinity }) : undefined;
-  const rules = { ...keep, alsoKept, sparesSuperseded: spares, sparesManual: isScheduledJob(cli) };
+  const judgeOrigins = originJudge(cli, input, location);
+  const rules = { ...keep, alsoKept, sparesSuperseded: spares, sparesManual: isScheduledJob(cli), judgeOrigins };
 
   const progress = startProgress(cli.io, cli.clock, 'MiB', input.flag('progress'));
   const report = (doneBytes: number, totalBytes: number): void =>

@@ -46,6 +46,12 @@ export const incomplete = (id: string): OperationError =>
     fix: 'check "ringpost status", start any node that is down, and back up again. Keep older backups: they may have the data.',
   });
 
+export const targetShared = (location: string, id: string): OperationError =>
+  refused('backupTargetShared', {
+    problem: `Another copy of this cluster has made backups at ${location}, such as ${id}, so none are removed.`,
+    fix: 'stop and discard all copies but one, such as cloned machines. Then run "ringpost backup prune --claim" on the one that remains.',
+  });
+
 export const manifestsDamaged = (location: string): OperationError =>
   refused('backupDamaged', {
     problem: `Some backups at ${location} cannot be read. The listed backups have intact manifests.`,

@@ -1,12 +1,12 @@
 /** Records finished backups and verified restores in the cluster, for the status, the metrics and the schedule. */
-import { recordEndpoints } from '../../admin/backup-schedule.ts';
+import { originEndpoints, recordEndpoints } from '../../admin/backup-schedule.ts';
 import { OperationError } from '../../base/errors.ts';
 import type { Cli } from '../../cli/cli-row.ts';
 import { type BackupRecord, backupSchedules, type VerifyRecord } from '../schedule/protocol.ts';
 
-export const scheduleAdmin = recordEndpoints((which) => Promise.resolve(backupSchedules[which]));
-
-const [backupRecord, verifyRecord] = scheduleAdmin;
+const [backupRecord, verifyRecord] = recordEndpoints((which) => Promise.resolve(backupSchedules[which]));
+export const [recordOrigins, readOrigins] = originEndpoints(backupSchedules.first.kind);
+export const scheduleAdmin = [backupRecord, verifyRecord, recordOrigins, readOrigins];
 
 export function recordBackup(cli: Cli, backup: BackupRecord, isSecond: boolean): Promise<void> {
   return withoutFailing(cli, () => cli.node.call(backupRecord, { ...backup, isSecond }));

@@ -16,6 +16,8 @@ export interface BackupFacts {
   readonly cutMs?: number;
   /** Absent in a manual backup, and before version 0.3.0. */
   readonly isScheduled?: true;
+  /** The cluster recorded the ID before the backup was made (`../schedule/origins.ts`). Absent before version 0.4.0. */
+  readonly isRecorded?: true;
   readonly inventory: Inventory;
   /** Rows and bodies that the cluster could not supply, described for the operator. */
   readonly omitted: readonly string[];
@@ -143,6 +145,10 @@ export interface PruneRules extends KeepPolicy {
   readonly sparesSuperseded?: boolean;
   /** Spares the recent backups that the schedule did not make. */
   readonly sparesManual?: boolean;
+  /** Called with the backups at the target, oldest first. While it is shared all stay, and `others` never displace the rest. */
+  readonly judgeOrigins?: (
+    backups: readonly BackupSummary[],
+  ) => Promise<{ readonly isShared: boolean; readonly others: readonly string[] }>;
 }
 
 export interface PruneResult {

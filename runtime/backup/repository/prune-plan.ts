@@ -6,7 +6,7 @@ import { Column } from './body-table.ts';
 import { isRecentManual, selectKept, selectSuperseded } from './keep-policy.ts';
 import { backupIdMs, listFolder, objectName } from './layout.ts';
 import { listManifestIds, loadManifests, manifestNames } from './manifest.ts';
-import type { PruneRules } from './protocol.ts';
+import type { BackupSummary, KeepPolicy, PruneRules } from './protocol.ts';
 import { type VisitedSections, visitReferences } from './references.ts';
 import { referencedHash } from './row-blocks.ts';
 import type { Target } from './target.ts';
@@ -41,12 +41,12 @@ export async function selectBackups(target: Target, keep: PruneRules): Promise<B
   const readable: { id: string; startedMs: number; generation: number; rowPacks: string[] }[] = [];
   const damaged: { id: string; startedMs: number }[] = [];
   const oldCancellations: string[] = [];
-  const manual: string[] = [];
+  const summaries: BackupSummary[] = [];
   for await (const { id, manifest, damage } of loadManifests(target, await listManifestIds(target))) {
     if (manifest !== null) {
       const { startedMs, cluster } = manifest.summary;
       readable.push({ id, startedMs, generation: cluster.generation, rowPacks: Object.keys(manifest.rowPacks) });
-      if (isRecentManual(manifest.summary, target.clock.nowMs())) manual.push(id);
+      summaries.push(manifest.summary);
     } else if (damage.length > 0) damaged.push({ id, startedMs: backupIdMs(id) });
     else if (target.clock.nowMs() - backupIdMs(id) > cancellationKeptMs) oldCancellations.push(id);
   }
@@ -54,10 +54,15 @@ export async function selectBackups(target: Target, keep: PruneRules): Promise<B
   const keptIfIntact = selectKept(all, keep, target.clock.nowMs());
   const blocking = damaged.find(({ id }) => keptIfIntact.has(id));
   if (blocking !== undefined) refuseUnreadable(target, blocking.id);
-  const kept = selectKept(readable, keep, target.clock.nowMs());
+  const { isShared = false, others = [] } = (await keep.judgeOrigins?.(summaries)) ?? {};
+  const own = readable.filter(({ id }) => !others.includes(id));
+  const keptBy = (policy: KeepPolicy): string[] =>
+    [readable, own].flatMap((backups) => [...selectKept(backups, policy, target.clock.nowMs())]);
+  const kept = new Set(isShared ? readable.map(({ id }) => id) : keptBy(keep));
+  const manual = summaries.filter((summary) => isRecentManual(summary, target.clock.nowMs())).map(({ id }) => id);
   const spared = new Set(
     [
-      ...(keep.alsoKept === undefined ? [] : selectKept(readable, keep.alsoKept, target.clock.nowMs())),
+      ...(keep.alsoKept === undefined ? [] : keptBy(keep.alsoKept)),
       ...(keep.sparesSuperseded === true ? selectSuperseded(readable, target.clock.nowMs()) : []),
       ...(keep.sparesManual === true ? manual : []),
     ].filter((id) => !kept.has(id)),

@@ -6,6 +6,7 @@ import { type ActorRef, defineActor } from '../../actor/actor.ts';
 import type { StoredLease } from '../../actor/lease.ts';
 import type { ErrorData } from '../../base/errors.ts';
 import { discardWarning } from './keep-policy.ts';
+import type { NewOrigins, Origins } from './origins.ts';
 
 /** A job that is not renewed for this long is given to another node. */
 export const leaseMs = 30_000;
@@ -138,6 +139,8 @@ export interface SavedKey {
 export type ScheduleCommand =
   /** The actor of the first target keeps these for both. Needs the level 0.3.0. */
   | { readonly kind: 'recordSavedKey'; readonly key: SavedKey }
+  /** Sent to the actor with the key `origins`. Needs the level 0.4.0, like its query. */
+  | ({ readonly kind: 'recordOrigins' } & NewOrigins)
   /** Sent for every complete backup, manual or scheduled. */
   | { readonly kind: 'recordBackup'; readonly backup: BackupRecord }
   /** Sent for every test restore that found no damage, manual or scheduled. */
@@ -151,6 +154,8 @@ export type ScheduleCommand =
 
 export interface ScheduleAnswers {
   recordSavedKey: null;
+  recordOrigins: null;
+  origins: Origins;
   recordBackup: null;
   recordVerify: null;
   claim: Lease | null;
@@ -167,7 +172,7 @@ export interface ScheduleAnswers {
 
 export interface ScheduleProtocol {
   command: ScheduleCommand;
-  query: { readonly kind: 'state' };
+  query: { readonly kind: 'state' } | { readonly kind: 'origins' };
   notice: never;
   answers: ScheduleAnswers;
 }

@@ -7,6 +7,7 @@ import type { ActorKind, Turn, View } from '../../actor/actor.ts';
 import { type ErrorData, tryLater } from '../../base/errors.ts';
 import { type CommandTable, runCommand } from '../../actor/command-table.ts';
 import { isExpired, newLease, renewedLease } from '../../actor/lease.ts';
+import { noOrigins, type Origins, withOrigins } from './origins.ts';
 import {
   type BackupRecord,
   backupSchedules,
@@ -27,6 +28,7 @@ import { dueMs, jobs, progressUnder, pruneRestMs, recordFor, withoutFutureTimes 
 const stateKey = ['state'];
 const runsKey = ['runs'];
 const savedKeysKey = ['savedKeys'];
+const originsKey = ['origins'];
 const targetsMax = 8;
 const runsMax = 30;
 
@@ -38,6 +40,8 @@ const stateOf = (view: View): ScheduleState => withoutFutureTimes(storedState(vi
 const runsOf = (view: View): readonly Run[] => view.get<readonly Run[]>(runsKey) ?? [];
 
 const savedKeysOf = (view: View): readonly SavedKey[] => view.get<readonly SavedKey[]>(savedKeysKey) ?? [];
+
+const originsOf = (view: View): Origins => view.get<Origins>(originsKey) ?? noOrigins;
 
 function addRun(turn: Turn, run: Omit<Run, 'finishedMs'>): void {
   turn.put(runsKey, [{ ...run, finishedMs: turn.nowMs }, ...runsOf(turn)].slice(0, runsMax));
@@ -63,6 +67,11 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
 
   recordSavedKey(turn, { key }) {
     turn.put(savedKeysKey, [key, ...savedKeysOf(turn).filter(({ path }) => path !== key.path)].slice(0, targetsMax));
+    return null;
+  },
+
+  recordOrigins(turn, added) {
+    turn.put(originsKey, withOrigins(originsOf(turn), added));
     return null;
   },
 
@@ -113,6 +122,7 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
 
 const queries: CommandTable<View, ScheduleProtocol['query'], ScheduleAnswers> = {
   state: (view) => ({ state: storedState(view), nowMs: view.nowMs, runs: runsOf(view), savedKeys: savedKeysOf(view) }),
+  origins: originsOf,
 };
 
 export const schedule: ActorKind<ScheduleProtocol> = {

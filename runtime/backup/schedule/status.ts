@@ -193,7 +193,9 @@ function failedJobs(which: TargetName, { failures }: BackupOverview): ClusterPro
     const what = `the scheduled ${jobNames[job]} failed on ${node} ${when}: ${problemOf(error)} [${error.code}]`;
     const fix = error.fix ?? `run ${commandOf(job, which)} on ${node}`;
     const hint = which === 'second' ? ' (The settings of this target are backup.second.*)' : '';
-    return finding(failureCodes[job], what, fix + hint, [node]);
+    if (error.code !== 'backupTargetShared') return finding(failureCodes[job], what, fix + hint, [node]);
+    const claim = which === 'second' ? fix.replace('--claim', '--claim --second') : fix;
+    return finding('backupTargetShared', what, claim, [node]);
   });
 }
 

@@ -108,3 +108,22 @@ void test('a fork and a rehearsal of a single node keep their effects waiting', 
   await start(t, data, { kinds });
   await until('the real node runs the effect', () => charged.includes('pending'), waitMs);
 });
+
+void test('a node and its copy do not prune the backups of each other until one claims the target', async (t) => {
+  const [data, copy, target] = [newPath(t), newPath(t), newPath(t)];
+  const backUp = async (on: string): Promise<string> =>
+    JSON.parse(await screen(`backup create --data ${on} --to ${target} --json`)).id;
+  const prune = (on: string, flags: string) =>
+    ringpost(`backup prune --data ${on} --from ${target} --keep last=1 ${flags}`);
+  const stopped = await start(t, data);
+  const first = await backUp(data);
+  await stopped.close();
+  cpSync(data, copy, { recursive: true });
+  await Promise.all([start(t, data), start(t, copy)]);
+  const own = await backUp(data);
+  await backUp(copy);
+
+  assert.match((await prune(copy, '--now')).text, new RegExp(`Another copy .* such as ${own}.*Removed 0 backups`, 's'));
+  assert.match((await prune(data, '--now --claim')).out, new RegExp(`^Removed ${first}\\nRemoved 1 backup, kept 2`));
+  assert.doesNotMatch((await prune(data, '--now')).text, /Another copy/);
+});

@@ -81,6 +81,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end
      backup-task-start backup-task-cancel backup-restore-mailbox mailbox-undelete-preview collections-undelete collections-restore
      backup-first-rows backup-changes backup-changed-rows backup-locate backup-places backup-key-create backup-key-confirm
+     backup-origins backup-record-origins
      backup-record backup-record-verify store-verify-start store-verify-result store-verify-supply objects-verify-step objects-recall-step
      join-token-create member-order node-drain replica-rebuild cluster-promote authority-change
      operator-add operator-set operator-remove operator-token-create operator-token-revoke role-add role-set role-remove

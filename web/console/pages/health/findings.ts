@@ -100,6 +100,7 @@ const backupTitles: Readonly<Record<string, string>> = {
   backupOverdue: 'The backup is overdue.',
   backupVerifyFailed: 'The last test restore failed.',
   backupVerifyOverdue: 'The test restore is overdue.',
+  backupTargetShared: 'A copy of this cluster makes backups at the same target.',
   backupPruneFailed: 'Old backups could not be removed.',
   secondBackupFailed: 'The last backup to the second target failed.',
   secondBackupOverdue: 'The backup to the second target is overdue.',

@@ -12,7 +12,7 @@ import type { Place } from './findings.ts';
 /** All other alerts are about nodes, and lead to the Cluster page. */
 const alertsByPage: Readonly<Record<string, readonly string[]>> = {
   audit: ['MailAtRisk'],
-  backups: ['BackupOverdue', 'SecondBackupOverdue'],
+  backups: ['BackupOverdue', 'SecondBackupOverdue', 'StorageShared'],
   certificates: ['Certificate'],
   directory: ['DirectorySyncStopped', 'DirectorySyncFailing', 'DirectoryWarnings', 'ScimChangesWaiting'],
   domains: ['DnsRecordWrong', 'DnsPublishingStuck'],
