@@ -23,7 +23,7 @@ export interface Site {
   readonly address: string;
   /** A listener of the application that other machines reach, or ''. It stands in for a mesh on loopback. */
   readonly listener: string;
-  /** The machine's address and the directory's path. A clone often has its original's configuration, but never both of these. */
+  /** The machine's address and the directory's path. A clone often has its original's configuration, but rarely both of these. */
   readonly machine: string;
 }
 
@@ -34,25 +34,34 @@ export interface FormerSite extends Site {
 
 export interface Whereabouts {
   readonly site: Site;
-  readonly movedAtMs: number | null;
+  /** The first start at `site`, if that was a move. */
+  readonly moved: { readonly atMs: number; readonly incarnation: number } | null;
   /** Newest first. */
   readonly former: readonly FormerSite[];
 }
 
-/** Returns the whereabouts after a start at `site`. */
-export function afterStart(before: Whereabouts, site: Site, nowMs: number): Whereabouts {
-  const former = before.former.filter(({ leftMs }) => Math.abs(nowMs - leftMs) < formerMsMax);
-  const hasMoved = before.site.address !== site.address || before.site.machine !== site.machine;
-  if (!hasMoved) return { site, movedAtMs: before.movedAtMs, former };
-  return { site, movedAtMs: nowMs, former: [{ ...before.site, leftMs: nowMs }, ...former].slice(0, formerMax) };
+export const isSamePlace = (a: Site, b: Site): boolean => a.address === b.address && a.machine === b.machine;
+
+/** Returns the whereabouts after a start at `site`. A move that lies in the future has no known age, and is forgotten. */
+export function afterStart(before: Whereabouts, site: Site, nowMs: number, incarnation: number): Whereabouts {
+  const isRecent = (atMs: number): boolean => atMs <= nowMs && nowMs - atMs < formerMsMax;
+  const former = before.former.filter(({ leftMs }) => isRecent(leftMs));
+  if (isSamePlace(before.site, site)) {
+    return { site, moved: before.moved !== null && isRecent(before.moved.atMs) ? before.moved : null, former };
+  }
+  const left = { ...before.site, leftMs: nowMs };
+  return { site, moved: { atMs: nowMs, incarnation }, former: [left, ...former].slice(0, formerMax) };
 }
 
-/** Returns null if the file is missing or damaged. A start does not depend on it. */
+/** Returns null if the file is missing, unreadable or damaged. A start does not depend on it. */
 export async function readWhereabouts(directory: string): Promise<Whereabouts | null> {
-  const { site, movedAtMs, former } = await readFields(directory, whereaboutsName);
-  const isFormer = (each: unknown): each is FormerSite => isSite(each) && 'leftMs' in each;
+  const { site, moved, former } = await readFields(directory, whereaboutsName).catch(() => fieldsOf(null));
+  const isFormer = (each: unknown): each is FormerSite => isSite(each) && typeof fieldsOf(each)['leftMs'] === 'number';
   if (!isSite(site) || !Array.isArray(former) || !former.every(isFormer)) return null;
-  return { site, movedAtMs: typeof movedAtMs === 'number' ? movedAtMs : null, former };
+
+  const { atMs, incarnation } = fieldsOf(moved);
+  const isMove = typeof atMs === 'number' && typeof incarnation === 'number';
+  return { site, moved: isMove ? { atMs, incarnation } : null, former };
 }
 
 export const writeWhereabouts = (directory: string, whereabouts: Whereabouts): Promise<void> =>
@@ -65,19 +74,23 @@ export const writeCopyMarker = (directory: string, evidence: string, { nonce }: 
 /** Returns the evidence, or null if the directory is no known copy. A marker is void once the store has been copied again. */
 export async function readCopyMarker(directory: string, marks: readonly Mark[]): Promise<string | null> {
   const { evidence, nonce } = await readFields(directory, copyMarkerName);
-  return marks.some((mark) => mark.nonce === nonce) ? String(evidence) : null;
+  return typeof evidence === 'string' && marks.some((mark) => mark.nonce === nonce) ? evidence : null;
 }
 
-async function readFields(directory: string, name: string): Promise<Readonly<Record<string, unknown>>> {
+type Fields = Readonly<Record<string, unknown>>;
+
+const fieldsOf = (value: unknown): Fields => (value ?? {}) as Fields;
+
+async function readFields(directory: string, name: string): Promise<Fields> {
   const text = (await readIfThere(join(directory, name))) ?? '{}';
   try {
-    return { ...(JSON.parse(text) as object) };
+    return fieldsOf(JSON.parse(text));
   } catch {
     return {};
   }
 }
 
 function isSite(value: unknown): value is Site {
-  const { address, listener, machine } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  const { address, listener, machine } = fieldsOf(value);
   return [address, listener, machine].every((each) => typeof each === 'string');
 }

@@ -25,6 +25,8 @@ export interface Hello {
   readonly version: string;
   /** The time since its disk first started at this place, or null if it has not moved lately. Absent before 0.4.0. */
   readonly movedMs?: number | null;
+  /** The incarnation of that start. Default: `incarnation`. */
+  readonly movedIncarnation?: number | undefined;
   /** Drawn by whoever dials: the three lanes of a link bear the same. */
   readonly linkId: string;
   readonly lane: Lane;
@@ -94,8 +96,8 @@ export function encodeHandshake(said: Handshake): readonly unknown[] {
       const { protocol, features, clusterId, generation, node, incarnation, marks, address, version } = said.hello;
       const list = marks.map(({ number, nonce }) => [number, nonce]);
       const facts = [protocol, features, clusterId, generation, node, incarnation, list, address, version];
-      const { linkId, lane, movedMs } = said.hello;
-      return [said.kind, ...facts, linkId, lane, ...(movedMs === undefined ? [] : [movedMs])];
+      const { linkId, lane, movedMs, movedIncarnation = null } = said.hello;
+      return [said.kind, ...facts, linkId, lane, ...(movedMs === undefined ? [] : [movedMs, movedIncarnation])];
     }
     case 'ready':
       return ['ready'];
@@ -144,7 +146,7 @@ function decodeRefusal([code, message, fix]: readonly unknown[]): LinkRefusal {
 
 function decodeHello(fields: readonly unknown[], marksMax: number): Hello {
   const [protocol, features, clusterId, generation, node, incarnation, marks, address, version, linkId, lane] = fields;
-  const movedMs = fields[11];
+  const [movedMs, movedIncarnation] = fields.slice(11);
   const [min, max] = list(protocol, 'protocol', 2);
   if (lane !== 'control' && lane !== 'log' && lane !== 'bulk')
     throw new MalformedHelloError('the stream name is unknown');
@@ -164,6 +166,7 @@ function decodeHello(fields: readonly unknown[], marksMax: number): Hello {
     linkId: text(linkId, 'link id', nameMax),
     lane,
     ...(movedMs === null || (typeof movedMs === 'number' && movedMs >= 0) ? { movedMs } : {}),
+    ...(typeof movedIncarnation === 'number' ? { movedIncarnation } : {}),
   };
 }
 

@@ -4,24 +4,29 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { parseAddress } from './addresses.ts';
 import type { Cancellable } from './dialler.ts';
 
-/** @param done whether the machine over there refused; once, never from within this call */
-export function probe(address: string, clock: Clock, msMax: number, done: (isRefused: boolean) => void): Cancellable {
+/** @param done called once, and never from within this call. Both values are false if the machine did not answer */
+export function probe(
+  address: string,
+  clock: Clock,
+  msMax: number,
+  done: (isRefused: boolean, isOpen: boolean) => void,
+): Cancellable {
   const place = parseAddress(address);
   if (place === null) {
-    clock.soon(() => done(false));
+    clock.soon(() => done(false, false));
     return { cancel: () => {} };
   }
   let isOver = false;
   const socket = connect(place);
-  const end = (isRefused: boolean | null): void => {
+  const end = (isRefused: boolean | null, isOpen = false): void => {
     if (isOver) return;
     isOver = true;
     cancelDeadline();
     socket.destroy();
-    if (isRefused !== null) done(isRefused);
+    if (isRefused !== null) done(isRefused, isOpen);
   };
   const cancelDeadline = clock.after(msMax, () => end(false));
-  socket.on('connect', () => end(false));
+  socket.on('connect', () => end(false, true));
   socket.on('error', (error) => end(isNobodyListening(error)));
   return { cancel: () => end(null) };
 }

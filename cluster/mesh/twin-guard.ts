@@ -48,8 +48,8 @@ export interface StandingLink {
 
 /** After a restart or a partition, the original has this long to link before a process at another place is accepted. */
 const headStartMs = 3_000;
-/** A process that waits for its turn tries more often than this. */
-const waitingMsMax = 10_000;
+/** A process that waits for its turn tries more often than this, even if it must try many silent seeds in between. */
+const waitingMsMax = 120_000;
 /** A closed port shows for this long that the original is not running. */
 const absentMsMax = 30_000;
 const noncesKept = 64;
@@ -138,10 +138,11 @@ export class TwinGuard implements TransportEvents {
     return this.#o.marks().some(({ nonce }) => nonce === twin.nonce);
   }
 
-  /** Whether the sender has moved, no quorum has recorded that, and its original may yet link. */
-  #mustWait({ node, incarnation, movedMs = null }: Hello, { record, seen }: KnownOfPeer): boolean {
-    const isKnown = incarnation === record?.started?.incarnation || incarnation === seen?.incarnation;
-    if (movedMs === null || isKnown) return false;
+  /** Whether the sender has moved, none of its starts since then is known here, and its original may yet link. */
+  #mustWait(hello: Hello, { record, seen }: KnownOfPeer): boolean {
+    const { node, incarnation, movedMs = null, movedIncarnation = incarnation } = hello;
+    const knownIncarnation = Math.max(record?.started?.incarnation ?? 0, seen?.incarnation ?? 0);
+    if (movedMs === null || knownIncarnation >= movedIncarnation) return false;
 
     const nowMs = this.#o.clock.monotonicMs();
     if (nowMs - (this.#absentMs.get(node) ?? Number.NEGATIVE_INFINITY) < absentMsMax) return false;

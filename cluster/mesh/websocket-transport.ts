@@ -19,7 +19,7 @@ import { LinkAcceptor } from './link-acceptor.ts';
 import { parseAddress, type Place } from './addresses.ts';
 import type { LinkRefusal } from './codes.ts';
 import { DialAttempt, type DialOutcome } from './dial-attempt.ts';
-import { Dialler } from './dialler.ts';
+import { type Cancellable, Dialler } from './dialler.ts';
 import { MeshListener, type Join } from './mesh-listener.ts';
 import { type Hello, judgeHello, ownProtocol, type PeerRecord, type SelfFacts } from './hello.ts';
 import { type LaneCounts, noCounts } from './lane.ts';
@@ -189,16 +189,10 @@ export class WebSocketTransport implements Transport {
     return this.#linkOf(peer)?.hello ?? null;
   }
 
-  /** Knocks at an address under this node's own name. A twin answers with a refusal. Resolves to null after `msMax`. */
-  async askSelfAt(address: string, movedMs: number, msMax: number): Promise<DialOutcome | null> {
-    const { clock } = this.#options;
-    const answer = Promise.withResolvers<DialOutcome | null>();
-    // Usually nothing listens there, and that is found out without preparing TLS.
-    let attempt = probe(address, clock, msMax, (isRefused) => {
-      if (isRefused || this.#isClosed) answer.resolve(null);
-      else attempt = this.#attempt(this.#self, address, true, answer.resolve, { movedMs });
-    });
-    return await waitAtMost(clock, msMax, answer.promise).finally(() => attempt.cancel());
+  /** Knocks at an address under this node's own name. A twin answers with a refusal. */
+  askSelfAt(address: string, movedMs: number, done: (outcome: DialOutcome) => void): Cancellable {
+    // An original of an earlier release would stop if it saw a newer generation.
+    return this.#attempt(this.#self, address, true, done, { movedMs, generation: 1 });
   }
 
   links(): LinkView[] {
@@ -255,7 +249,7 @@ export class WebSocketTransport implements Transport {
     address: string,
     isKnock: boolean,
     done: (outcome: DialOutcome) => void,
-    told?: Pick<Hello, 'movedMs'>,
+    told?: Pick<Hello, 'movedMs' | 'generation'>,
   ): DialAttempt {
     const linkId = randomText(this.#options.random, 16);
     const options = {

@@ -109,6 +109,7 @@ const repairAfterMsDefault = 15 * 60_000;
 const markEveryMs = 10 * 60_000;
 /** While a peer is down, one reverted disk can cost committed entries. */
 const degradedMarkEveryMs = 60_000;
+const addressCheckEveryMs = 60_000;
 
 export class NodeCluster {
   readonly cluster: Cluster;
@@ -345,6 +346,7 @@ export class NodeCluster {
       sinceMarkMs = 0;
       await this.#markAgain();
     });
+    this.#every('address', addressCheckEveryMs, () => this.twins.noteAddress());
     void this.#joining.takeOver();
     this.#spares.start();
     void this.#promotions.close(this.#commands);

@@ -130,7 +130,7 @@ export class NodeMesh {
         marks: this.#o.marks.marks(),
         address: this.#o.about.address,
         version: this.#o.about.version,
-        movedMs: this.#o.twinWatch.movedMs,
+        ...this.#o.twinWatch.move,
       }),
       twins: () => this.twins,
       identity: () => {

@@ -6,11 +6,11 @@
  * problem, and writes a boot record, by which its cluster rejects the twin from then on.
  * Leaves to others: the verdict (`../mesh/twin-guard.ts`), the files (`../identity/whereabouts.ts`).
  */
-import { createHmac } from 'node:crypto';
+import { createHmac, timingSafeEqual } from 'node:crypto';
 import { resolve } from 'node:path';
 import { minuteMs } from '../../runtime/base/durations.ts';
 import { explained } from '../../runtime/base/errors.ts';
-import { waitAtMost } from '../../runtime/base/waiting.ts';
+import { abortAtDeadline } from '../../runtime/base/waiting.ts';
 import { formatHostPort } from '../../runtime/config/host-ports.ts';
 import type { Listener } from '../../runtime/config/listeners.ts';
 import { isLoopback } from '../../runtime/config/loopback.ts';
@@ -25,6 +25,7 @@ import {
   afterStart,
   type FormerSite,
   formerMsMax,
+  isSamePlace,
   readWhereabouts,
   type Site,
   type Whereabouts,
@@ -33,14 +34,18 @@ import {
 } from '../identity/whereabouts.ts';
 import { parseAddress, type Place } from '../mesh/addresses.ts';
 import { firstAddress } from '../mesh/advertised-address.ts';
+import type { DialOutcome } from '../mesh/dial-attempt.ts';
+import type { Cancellable } from '../mesh/dialler.ts';
+import type { Hello } from '../mesh/hello.ts';
+import { probe } from '../mesh/probe.ts';
 import type { Twin, TwinGuard, Verdict } from '../mesh/twin-guard.ts';
 import type { WebSocketTransport } from '../mesh/websocket-transport.ts';
 
 /**
- * Takes a line of text to `TwinWatch.answer` of whatever node listens there. Never rejects.
- * @returns the answer, which is any text if another program listens there, or null if there is none in time
+ * Takes a line of text to `TwinWatch.answer` of whatever node listens there.
+ * @returns the answer, which is any text if another program listens there, or null if there is none
  */
-export type AskListener = (place: Place, question: string, msMax: number) => Promise<string | null>;
+export type AskListener = (place: Place, question: string, signal: AbortSignal) => Promise<string | null>;
 
 export interface TwinWatchOptions {
   readonly parts: Pick<CoreParts, 'self' | 'clock' | 'directory' | 'fatal'>;
@@ -59,8 +64,16 @@ export interface TwinWatchOptions {
 /** `other`: that place is not the original's any more. */
 type Finding = Verdict | 'other' | 'silent';
 
-/** Delays a start only if the former machine does not even refuse the connection. */
-const askMsMax = 2_000;
+interface Timeouts {
+  /** Passes in full only if the machine does not even refuse the connection. */
+  readonly connectMs: number;
+  /** Allows for a busy original, and for a delay before its SMTP greeting. */
+  readonly answerMs: number;
+}
+
+const afterMove: Timeouts = { connectMs: 2_000, answerMs: 10_000 };
+/** Each restart pays these if a firewall or a load balancer holds the node's own address. */
+const withoutMove: Timeouts = { connectMs: 200, answerMs: 2_000 };
 /** The checks become rarer as the move gets older. */
 const askAgainMs = { min: 2_000, max: 5 * minuteMs, share: 0.01 } as const;
 /** As long as the status shows other refusals. */
@@ -69,49 +82,56 @@ const problemMs = 10 * minuteMs;
 export class TwinWatch {
   readonly #o: TwinWatchOptions;
   #whereabouts: Whereabouts | null = null;
-  #startedMs = 0;
+  #started = { atMs: 0, monotonicMs: 0 };
   #last: { readonly problem: NodeProblem; readonly atMs: number } | null = null;
   #cancel: () => void = () => undefined;
-  #isStopped = false;
+  readonly #stopping = new AbortController();
 
   constructor(options: TwinWatchOptions) {
     this.#o = options;
   }
 
-  /** The time since the first start at this place, or null if the node has not moved lately. */
-  get movedMs(): number | null {
-    const atMs = this.#whereabouts?.movedAtMs ?? null;
-    const movedMs = atMs === null ? formerMsMax : this.#since(atMs);
-    return movedMs < formerMsMax ? movedMs : null;
+  get #isStopped(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
+  /** The latest move, as a hello reports it. */
+  get move(): Pick<Hello, 'movedMs' | 'movedIncarnation'> {
+    const moved = this.#whereabouts?.moved ?? null;
+    if (moved === null || this.#since(moved.atMs) >= formerMsMax) return { movedMs: null };
+    return { movedMs: this.#since(moved.atMs), movedIncarnation: moved.incarnation };
   }
 
   /** Call this before the mesh listens. @throws {OperationError} `nodeIsCopy` */
   async check(): Promise<void> {
-    const { parts, identity, address, listeners, marks } = this.#o;
+    const { parts, identity, marks } = this.#o;
     const { clock, directory, self } = parts;
-    this.#startedMs = clock.monotonicMs();
+    this.#started = { atMs: clock.nowMs(), monotonicMs: clock.monotonicMs() };
     // A rehearsal has an identity of its own, and must not contact the machines that its files name.
     if (isRehearsal()) return;
 
-    const host = firstAddress();
-    const site = {
-      address: address(),
-      listener: listenerAt(listeners, host),
-      machine: `${host} ${resolve(directory.path)}`,
-    };
+    const site = this.#site();
     const stored = await readWhereabouts(directory.path);
     // Earlier releases recorded only the address.
     const isFirstStart = marks.incarnation === 1;
     const remembered = isFirstStart ? '' : identity().nodes.find(({ id }) => id === self)?.address;
-    const before = stored ?? { site: { ...site, address: remembered || site.address }, movedAtMs: null, former: [] };
-    const after = afterStart(before, site, clock.nowMs());
+    const before = stored ?? { site: { ...site, address: remembered || site.address }, moved: null, former: [] };
+    const after = afterStart(before, site, this.#started.atMs, marks.incarnation);
 
     if (!isFirstStart) {
-      // The last place is asked even without a move, because its address may lead to the original.
-      const listener = before.site.listener === site.listener ? '' : before.site.listener;
+      // The last place is asked even without a move, because its address may lead to the original. A loopback address cannot: a twin
+      // there is a copy that took the port while this node was down.
+      const hasMoved = !isSamePlace(before.site, site);
+      const last = {
+        address: !hasMoved && stored !== null && isLocal(site.address) ? '' : before.site.address,
+        listener: before.site.listener === site.listener ? '' : before.site.listener,
+      };
       const older = after.former.filter((each) => before.former.includes(each));
-      const asked = older.map((former) => this.#ask(former, this.#since(former.leftMs)));
-      const original = (await Promise.all([this.#ask({ ...before.site, listener }, 0), ...asked])).find(isOriginal);
+      const findings = await Promise.all([
+        this.#ask(last, 0, hasMoved ? afterMove : withoutMove),
+        ...older.map((former) => this.#ask(former, this.#since(former.leftMs), withoutMove)),
+      ]);
+      const original = findings.find(isOriginal);
       if (original !== undefined) throw await this.#recordCopy(`it answered at ${original.where}`);
     }
 
@@ -120,8 +140,16 @@ export class TwinWatch {
     this.#askLater();
   }
 
+  /** Records an address that the machine has got since the start, so that a later copy asks there. */
+  async noteAddress(): Promise<void> {
+    const site = this.#site();
+    if (this.#whereabouts === null || this.#whereabouts.site.machine === site.machine) return;
+    this.#whereabouts = { ...this.#whereabouts, site };
+    await this.#save(this.#whereabouts);
+  }
+
   stop(): void {
-    this.#isStopped = true;
+    this.#stopping.abort();
     this.#cancel();
   }
 
@@ -140,8 +168,8 @@ export class TwinWatch {
 
   /** Answers a question that a listener of the application has received. Returns null unless it is signed with this node's key. */
   answer(question: string): string | null {
-    const [text = '', signature] = question.split('.');
-    if (signature !== this.#sign(text)) return null;
+    const [, text, signature = ''] = /^([\w-]+)\.([\w-]{43})$/.exec(question) ?? [];
+    if (text === undefined || !timingSafeEqual(Buffer.from(signature), Buffer.from(this.#sign(text)))) return null;
     const twin = JSON.parse(Buffer.from(text, 'base64url').toString()) as Twin;
     return this.#sign(`${text} ${this.#o.mesh().twins.meet(twin)}`);
   }
@@ -149,6 +177,16 @@ export class TwinWatch {
   problems(): NodeProblem[] {
     const last = this.#last;
     return last !== null && this.#o.parts.clock.monotonicMs() - last.atMs < problemMs ? [last.problem] : [];
+  }
+
+  #site(): Site {
+    const { address, listeners, parts } = this.#o;
+    const host = ownHost();
+    return {
+      address: address(),
+      listener: listenerAt(listeners, host),
+      machine: `${host} ${resolve(parts.directory.path)}`,
+    };
   }
 
   #report(address: string, verdict: 'copy' | 'rival', isLogged: boolean): void {
@@ -174,47 +212,75 @@ export class TwinWatch {
     const before = this.#whereabouts!;
     const former: FormerSite[] = [];
     for (const site of before.former) {
-      const { finding, where } = await this.#ask(site, this.#since(site.leftMs));
+      const { finding, where } = await this.#ask(site, this.#since(site.leftMs), afterMove);
       if (this.#isStopped) return;
       if (finding === 'copy') return this.isCopy(`it answered at ${where}`);
       if (finding === 'rival') this.#report(where, finding, this.problems().length === 0);
       if (finding === 'silent' || finding === 'rival') former.push(site);
     }
 
-    this.#whereabouts = { ...before, former };
+    this.#whereabouts = { ...this.#whereabouts!, former };
     if (former.length < before.former.length) await this.#save(this.#whereabouts);
     this.#askLater();
   }
 
-  async #ask({ address, listener }: Site, movedMs: number): Promise<{ finding: Finding; where: string }> {
-    const mesh = parseAddress(address);
-    const isLocal = mesh === null || isLoopback(mesh.host);
-    const place = isLocal ? parseAddress(listener) : null;
+  async #ask(
+    { address, listener }: Omit<Site, 'machine'>,
+    movedMs: number,
+    timeouts: Timeouts,
+  ): Promise<{ finding: Finding; where: string }> {
+    const place = isLocal(address) ? parseAddress(listener) : null;
     const [onMesh, atListener] = await Promise.all([
-      mesh === null ? ('other' as const) : this.#askMesh(address, movedMs),
-      place === null ? null : this.#askListener(place, movedMs),
+      this.#askIfOpen(address, timeouts, (signal) => this.#askMesh(address, movedMs, signal)),
+      place && this.#askIfOpen(listener, timeouts, (signal) => this.#askListener(place, movedMs, signal)),
     ]);
     const isDecided = atListener === null || onMesh === 'copy' || onMesh === 'rival';
     return isDecided ? { finding: onMesh, where: address } : { finding: atListener, where: listener };
   }
 
-  async #askMesh(address: string, movedMs: number): Promise<Finding> {
+  /** Usually nothing listens there, which is found out without preparing TLS or loading a client. Never rejects, and ends at `stop`. */
+  async #askIfOpen(
+    address: string,
+    { connectMs, answerMs }: Timeouts,
+    ask: (signal: AbortSignal) => Promise<Finding>,
+  ): Promise<Finding> {
+    const { parts, log } = this.#o;
+    if (parseAddress(address) === null) return 'other';
+    const askOpenPort = async (signal: AbortSignal): Promise<Finding> => {
+      const isOpen = await untilDone<boolean>(signal, (done) =>
+        probe(address, parts.clock, connectMs, (_isRefused, isConnected) => done(isConnected)),
+      );
+      return isOpen && !signal.aborted ? await ask(signal) : 'silent';
+    };
+
+    const late = (): Error => new Error('timed out');
+    try {
+      return await abortAtDeadline(parts.clock, answerMs, askOpenPort, late, this.#stopping.signal);
+    } catch (err) {
+      log.debug({ err, address }, 'no answer at a former address of this node');
+      return 'silent';
+    }
+  }
+
+  async #askMesh(address: string, movedMs: number, signal: AbortSignal): Promise<Finding> {
     const { transport } = this.#o.mesh();
-    const outcome = await transport.askSelfAt(address, movedMs, askMsMax);
-    if (outcome?.kind !== 'refused') return 'silent';
+    const outcome = await untilDone<DialOutcome>(signal, (done) => transport.askSelfAt(address, movedMs, done));
+    if (outcome.kind !== 'refused') return 'silent';
     const { code } = outcome.refusal;
-    if (outcome.by === 'us' || code === 'certificateRefused') return 'other';
+    // A wrong clock may be corrected, and then the certificate shows who is there.
+    if (outcome.by === 'us') return code === 'certificateTime' ? 'silent' : 'other';
+    if (code === 'otherCluster') return 'other';
     if (code === 'sameProcess') return 'self';
-    // An earlier release gives no verdict, but only a process with this node's certificate gets this far.
+    // Any other refusal comes from a process that has shown this node's certificate. An earlier release gives no verdict.
     return code === 'nodeIsCopy' || movedMs === 0 ? 'copy' : 'rival';
   }
 
-  async #askListener(place: Place, movedMs: number): Promise<Finding> {
-    const { marks, askListener, parts } = this.#o;
+  async #askListener(place: Place, movedMs: number, signal: AbortSignal): Promise<Finding> {
+    const { marks, askListener } = this.#o;
     if (askListener === undefined) return 'other';
-    const twin: Twin = { nonce: marks.current().nonce, address: firstAddress(), movedMs };
+    const twin: Twin = { nonce: marks.current().nonce, address: ownHost(), movedMs };
     const text = Buffer.from(JSON.stringify(twin)).toString('base64url');
-    const answer = await waitAtMost(parts.clock, askMsMax, askListener(place, `${text}.${this.#sign(text)}`, askMsMax));
+    const answer = await askListener(place, `${text}.${this.#sign(text)}`, signal);
     if (answer === null) return 'silent';
     return (['self', 'copy', 'rival'] as const).find((each) => answer === this.#sign(`${text} ${each}`)) ?? 'other';
   }
@@ -224,10 +290,11 @@ export class TwinWatch {
     return createHmac('sha256', this.#o.identity().key).update(`twin ${text}`).digest('base64url');
   }
 
-  /** A clock that was set back must not make a move look recent, so this start counts too. Zero is kept for the first check. */
+  /** A clock that was set back must not make a move look recent, so the time since this start counts too. Zero is kept for the first check. */
   #since(atMs: number): number {
     const { clock } = this.#o.parts;
-    return Math.ceil(Math.max(1, clock.nowMs() - atMs, clock.monotonicMs() - this.#startedMs));
+    const steadyNowMs = this.#started.atMs + clock.monotonicMs() - this.#started.monotonicMs;
+    return Math.ceil(Math.max(1, clock.nowMs() - atMs, steadyNowMs - atMs));
   }
 
   async #recordCopy(evidence: string): Promise<Error> {
@@ -246,13 +313,34 @@ export class TwinWatch {
   }
 }
 
+/** Some sandboxes do not let a process list the network interfaces. */
+function ownHost(): string {
+  try {
+    return firstAddress();
+  } catch {
+    return '127.0.0.1';
+  }
+}
+
+function isLocal(address: string): boolean {
+  const place = parseAddress(address);
+  return place === null || isLoopback(place.host);
+}
+
+function untilDone<Value>(signal: AbortSignal, start: (done: (value: Value) => void) => Cancellable): Promise<Value> {
+  return new Promise((done) => {
+    const running = start(done);
+    signal.addEventListener('abort', () => running.cancel());
+  });
+}
+
 const isOriginal = ({ finding }: { readonly finding: Finding }): boolean => finding === 'copy';
 
-function listenerAt(listeners: readonly Listener[], ownHost: string): string {
+function listenerAt(listeners: readonly Listener[], ownAddress: string): string {
   const listener = listeners.find(
     ({ host, proxyProtocol, tls }) => !isLoopback(host) && !proxyProtocol && tls !== 'implicit',
   );
   if (listener === undefined) return '';
   const isAll = listener.host === '::' || listener.host === '0.0.0.0';
-  return formatHostPort({ host: isAll ? ownHost : listener.host, port: listener.port });
+  return formatHostPort({ host: isAll ? ownAddress : listener.host, port: listener.port });
 }

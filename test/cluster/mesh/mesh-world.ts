@@ -53,6 +53,7 @@ export interface NodeOptions {
   readonly marks?: readonly Mark[];
   readonly known?: WebSocketTransportOptions['known'];
   readonly join?: WebSocketTransportOptions['join'];
+  readonly twins?: WebSocketTransportOptions['twins'];
   readonly settings?: Partial<MeshSettings>;
   readonly timeoutScale?: () => number;
   readonly port?: number;
@@ -123,6 +124,7 @@ export class MeshWorld {
       listen: [{ host: '127.0.0.1', port: options.port ?? 0 }],
       known: options.known ?? (() => null),
       ...(options.join === undefined ? {} : { join: options.join }),
+      ...(options.twins === undefined ? {} : { twins: options.twins }),
       misbehaved: (peer) => void made.misbehaved.push(peer),
       clock: systemClock,
       random: systemRandom,

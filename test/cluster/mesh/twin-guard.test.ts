@@ -18,7 +18,7 @@ const original = { ...facts, node: 'n1', incarnation: 1, marks: marksOf('a'), ad
 const clone = { ...original, incarnation: 2, marks: marksOf('x', 'a'), address: 'new:1', movedMs: 5_000 };
 
 function guardOf(self, linked = ['n2']) {
-  const world = { nowMs: 0, sent: [], met: [] };
+  const world = { nowMs: 0, record: null, sent: [], met: [] };
   const guard = new TwinGuard({
     clock: { monotonicMs: () => world.nowMs },
     transport: {
@@ -31,7 +31,7 @@ function guardOf(self, linked = ['n2']) {
     met: (_twin, verdict, isNew) => world.met.push([verdict, isNew]),
   });
   const judge = (hello, linkedHello = null, isFromElsewhere = false) => {
-    const known = { certificateName: hello.node, record: null, seen: null };
+    const known = { certificateName: hello.node, record: world.record, seen: null };
     return guard.judge({ ...facts, node: self }, hello, known, linkedHello && { hello: linkedHello, isFromElsewhere })
       ?.code;
   };
@@ -93,14 +93,25 @@ void test('a moved node waits three seconds for its original, unless nothing lis
   assert.equal(world.judge(clone), 'moveUnconfirmed');
   world.nowMs = 3_000;
   assert.equal(world.judge(clone), undefined);
-  world.nowMs = 60_000;
+  world.nowMs = 30_000;
+  assert.equal(world.judge(clone), undefined, 'it has tried many silent seeds in between');
+  world.nowMs = 600_000;
   assert.equal(world.judge(clone), 'moveUnconfirmed', 'after a partition');
   world.guard.linkRefused('n1');
   assert.equal(world.judge(clone), undefined);
 });
 
+void test('a node waits at its first start after a move, and not at later ones', () => {
+  const world = guardOf('n2');
+  const restarted = { ...clone, incarnation: 3, marks: marksOf('y', 'x', 'a'), movedIncarnation: 2 };
+  world.record = { state: 'member', started: { incarnation: 1, mark: original.marks[0] } };
+  assert.equal(world.judge(restarted), 'moveUnconfirmed');
+  world.record = { state: 'member', started: { incarnation: 2, mark: clone.marks[0] } };
+  assert.equal(world.judge(restarted), undefined);
+});
+
 void test('a hello keeps the age of a move, and one of an earlier release has none', () => {
   const { movedMs: _movedMs, ...earlier } = original;
-  for (const hello of [original, clone, earlier])
+  for (const hello of [original, { ...clone, movedIncarnation: 2 }, earlier])
     assert.deepEqual(decodeHandshake(encodeHandshake({ kind: 'hello', hello }), 256), { kind: 'hello', hello });
 });
