@@ -114,6 +114,10 @@ const otherPaths: Readonly<Record<string, MainPath>> = {
     title: 'three nodes keep a message when the node that accepted it is killed, and accept more',
   },
   restore: { drill: 'drill-backup' },
+  'cloned machines': inProcess(
+    'clones',
+    'copies of one, two and all nodes neither harm a loaded cluster nor send its mail',
+  ),
   'a test cluster': inProcess(
     'fork',
     'a fork of an encrypted node has its mail, contacts no outside system, and can be undone',

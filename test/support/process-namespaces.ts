@@ -39,6 +39,11 @@ export class Namespaces {
     return ['ip', 'netns', 'exec', this.#name(number)];
   }
 
+  /** For up to a second after it is made, a process there does not see its address. */
+  isUp(number: number): boolean {
+    return execFileSync('ip', ['-n', this.#name(number), 'link', 'show', 'eth0']).includes('state UP');
+  }
+
   /** What is sent to it does not arrive; what it sends does. */
   deafen(number: number): void {
     ip('-n', this.#name(0), 'rule', 'add', 'to', this.address(number), 'priority', rulePriority, 'blackhole');
