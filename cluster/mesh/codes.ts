@@ -108,6 +108,26 @@ export const linkRefusals = {
       problem: `${where} did not present a certificate from this cluster's CA (${what}).`,
       fix: 'check the address: it may belong to another cluster or another program.',
     }),
+  /** The same finding at the address of a member, where the certificate is of another cluster. */
+  memberReplaced: (node: string, address: string, clusterId: string): LinkRefusal =>
+    refusal('foreignCertificate', {
+      problem:
+        `The node at ${address} belongs to another cluster (${clusterId}). ${node} has probably lost its data directory and ` +
+        'founded a new cluster.',
+      fix:
+        'stop that node, move its data directory aside, and join the machine again with a new name. Then run ' +
+        `"ringpost replace ${node} --with NEW". If ${node} has only moved, start it at its new address.`,
+    }),
+  /** The other side of `memberReplaced`. Anyone can make such a certificate, so the fix starts with a check. */
+  formerCluster: (node: string, clusterId: string): LinkRefusal =>
+    refusal('formerCluster', {
+      problem:
+        `${node} of another cluster (${clusterId}) expects a member at this address. If this node was that member, it has lost ` +
+        'its data directory and founded a new, empty cluster.',
+      fix:
+        `confirm that with "ringpost cluster status" on ${node}. Then stop this node, move its data directory aside (it has what ` +
+        `was accepted since), join ${node} with a new name, and run "ringpost replace OLD --with NEW" there.`,
+    }),
   certificateRefused: (where: string): LinkRefusal =>
     refusal('certificateRefused', {
       problem: `${where} rejected this node's certificate.`,

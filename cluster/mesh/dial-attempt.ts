@@ -15,7 +15,7 @@ import { pack } from '../../runtime/codec/codec.ts';
 import { parseAddress } from './addresses.ts';
 import { type LinkRefusal, linkRefusals } from './codes.ts';
 import { decodeHandshake, encodeHandshake, type Handshake, type Hello } from './hello.ts';
-import { dialLane, type LaneSocket, WrongNameError } from './lane-socket.ts';
+import { dialLane, type LaneSocket, OtherClusterError, WrongNameError } from './lane-socket.ts';
 import { byLane, type Greeted, laneNames } from './link.ts';
 import { decodeValue } from './message-decoding.ts';
 import { isNobodyListening } from './probe.ts';
@@ -27,8 +27,18 @@ export type DialOutcome =
   /** The peer's machine says that nobody listens. */
   | { readonly kind: 'nobodyListens' }
   /** @param by whose verdict it is */
-  | { readonly kind: 'refused'; readonly refusal: LinkRefusal; readonly by: 'us' | 'them' }
-  | { readonly kind: 'failed'; readonly reason: string };
+  | {
+      readonly kind: 'refused';
+      readonly refusal: LinkRefusal;
+      readonly by: 'us' | 'them';
+      /** The id of another cluster whose node has answered. */
+      readonly foundCluster?: string;
+    }
+  /** The peer has taken a knock. `note` says why it cannot dial this node (`contact.ts`). */
+  | { readonly kind: 'answered'; readonly note: string | null }
+  | { readonly kind: 'failed'; readonly reason: string; readonly cause?: NetworkCause | undefined };
+
+type NetworkCause = 'timedOut' | 'unresolved' | 'noRoute' | 'silent';
 
 export interface DialAttemptOptions {
   readonly peer: NodeId;
@@ -70,7 +80,8 @@ export class DialAttempt {
 
   #failAfter(timeoutMs: number): () => void {
     return this.#options.clock.after(timeoutMs, () => {
-      this.#fail({ kind: 'failed', reason: `no response within ${timeoutMs} ms` });
+      const cause = this.#isConnected ? 'silent' : 'timedOut';
+      this.#fail({ kind: 'failed', reason: `no response within ${timeoutMs} ms`, cause });
     });
   }
 
@@ -86,13 +97,18 @@ export class DialAttempt {
     const { peer, context, settings, hello, isOfCluster } = this.#options;
     const { messageBytesMax } = settings;
     const connected = (): void => this.#connected();
+    let answer: DialOutcome | null = null;
     const socket = dialLane({ ...place, context, name: peer, messageBytesMax, connected, isOfCluster }, () => {
+      if (kind === 'knock') answer = { kind: 'answered', note: null };
       socket.send(pack(encodeHandshake({ kind, hello: hello(lane) })));
     });
     this.#sockets.set(lane, socket);
     socket.listen({
       message: (bytes) => this.#heard(lane, bytes),
-      closed: (error) => this.#fail(outcomeOf(error, peer, this.#options.address)),
+      pinged: (note) => {
+        if (kind === 'knock') answer = { kind: 'answered', note };
+      },
+      closed: (error) => this.#fail(answer ?? outcomeOf(error, peer, this.#options.address)),
     });
   }
 
@@ -170,12 +186,23 @@ export function readHandshake(bytes: Uint8Array, settings: MeshSettings): Handsh
 const timeCodes = new Set(['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID']);
 const chainCodes =
   /^(SELF_SIGNED_|DEPTH_ZERO_|UNABLE_TO_|CERT_|HOSTNAME_|ERR_SSL_|ERR_TLS_CERT_|INVALID_|PATH_LENGTH_)/;
+const networkCauses: Readonly<Record<string, NetworkCause>> = {
+  ETIMEDOUT: 'timedOut',
+  ENOTFOUND: 'unresolved',
+  EAI_AGAIN: 'unresolved',
+  EHOSTUNREACH: 'noRoute',
+  ENETUNREACH: 'noRoute',
+};
 
 function outcomeOf(error: Error | null, peer: NodeId, address: string): DialOutcome {
   if (error === null) return { kind: 'failed', reason: 'the peer closed the connection' };
   if (isNobodyListening(error)) return { kind: 'nobodyListens' };
   if (error instanceof WrongNameError) {
     return { kind: 'refused', refusal: linkRefusals.otherNode(peer, address, error.shown), by: 'us' };
+  }
+  if (error instanceof OtherClusterError) {
+    const refusal = linkRefusals.foreignCertificate(address, `it belongs to cluster ${error.clusterId}`);
+    return { kind: 'refused', refusal, by: 'us', foundCluster: error.clusterId };
   }
   const { code = '' } = error as NodeJS.ErrnoException;
   if (timeCodes.has(code)) {
@@ -187,5 +214,5 @@ function outcomeOf(error: Error | null, peer: NodeId, address: string): DialOutc
   if (/Unexpected server response: 403/.test(error.message)) {
     return { kind: 'refused', refusal: linkRefusals.certificateRefused(address), by: 'them' };
   }
-  return { kind: 'failed', reason: error.message };
+  return { kind: 'failed', reason: error.message, cause: networkCauses[code] };
 }

@@ -30,6 +30,7 @@ export interface DiallerOptions {
   probe(address: string, done: (isRefused: boolean) => void): Cancellable;
   linked(outcome: DialOutcome & { kind: 'linked' }): void;
   nobodyListens(): void;
+  /** Called for each attempt or knock that ends without a link. */
   failed(address: string, outcome: DialOutcome): void;
 }
 
@@ -173,7 +174,9 @@ export class Dialler {
     const address = places[this.#next++ % places.length]!;
     this.#running = this.#options.attempt(address, true, (outcome) => {
       this.#running = null;
-      if (outcome.kind === 'refused') this.#options.failed(address, outcome);
+      // The knocks stay at an address that answers, because they are the peer's only sign that this node is running.
+      if (outcome.kind === 'answered') this.#next--;
+      this.#options.failed(address, outcome);
       if (this.#isOn) this.#knockLater(againMs);
     });
   }

@@ -12,7 +12,7 @@ import type { ConnectionOptions, SecureContext, TLSSocket } from 'node:tls';
 import { WebSocket, WebSocketServer } from 'ws';
 import { messageRefused } from './codes.ts';
 import { headroomBytes } from './frame-batch.ts';
-import { connectJudged, nameIn, noClusterId } from './tls.ts';
+import { connectJudged, nameIn, noClusterId, otherClusterOf } from './tls.ts';
 
 /** Where links are made; the join door is another path. */
 export const meshPath = '/v1/mesh';
@@ -32,6 +32,16 @@ export class WrongNameError extends Error {
   constructor(shown: string) {
     super(`its certificate is for ${shown}`);
     this.shown = shown;
+  }
+}
+
+/** A node of another cluster has answered. */
+export class OtherClusterError extends Error {
+  readonly clusterId: string;
+
+  constructor(clusterId: string) {
+    super(`it belongs to cluster ${clusterId}`);
+    this.clusterId = clusterId;
   }
 }
 
@@ -201,6 +211,8 @@ export function dialLane(options: DialOptions, opened: () => void): LaneSocket {
 function faultOf(socket: TLSSocket, { name, isOfCluster }: DialOptions): Error | null {
   if (!isOfCluster(socket)) {
     if (socket.getPeerCertificate().issuer?.O === noClusterId) return new Error('an empty node there waits to join');
+    const other = otherClusterOf(socket);
+    if (other !== null) return new OtherClusterError(other.clusterId);
     const code = String(socket.authorizationError);
     return Object.assign(new Error(code), { code });
   }

@@ -24,7 +24,8 @@ export interface LinkAcceptorOptions {
   /** @param from the address of a peer that wants a link, and does not only knock */
   judge(hello: Hello, certificateName: string, from?: string): LinkRefusal | null;
   linked(greeted: Greeted): void;
-  knocked(hello: Hello): void;
+  /** @returns a note for the peer (`contact.ts`) */
+  knocked(hello: Hello): string | null;
   /** @param by whose verdict it is */
   refused(node: string, address: string, refusal: LinkRefusal, by: 'us' | 'them'): void;
 }
@@ -102,8 +103,10 @@ export class LinkAcceptor {
     const isOurs = said.kind === 'knock' ? self < said.hello.node : said.hello.node < self;
     if (!isOurs) return this.#refuse(arrival, linkRefusals.badHello(certificateName, 'the wrong side opened the link'));
     if (said.kind === 'hello') return this.#gather(arrival, said.hello);
+    // The note travels in a ping, which nodes before 0.4.0 ignore.
+    const note = knocked(said.hello);
+    if (note !== null) arrival.socket.ping(note);
     this.#part(arrival.socket);
-    knocked(said.hello);
   }
 
   #gather(arrival: Arrival, hello: Hello): void {

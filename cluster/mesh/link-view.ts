@@ -1,5 +1,6 @@
 /** The state of a link as plain data, for `status`. */
 import type { NodeId } from '../../runtime/base/ids.ts';
+import type { ContactView } from './contact.ts';
 import type { DialOutcome } from './dial-attempt.ts';
 import type { Peer } from './peer.ts';
 import type { PeerRefusal } from './refusal-log.ts';
@@ -18,6 +19,7 @@ export interface LinkView {
   readonly lastRefusal: PeerRefusal | null;
   /** Why it could not be reached when last tried. */
   readonly lastFailure: string | null;
+  readonly contact: ContactView;
 }
 
 /** Why there is no link yet, for `status`. */
@@ -29,6 +31,8 @@ export function failureOf(address: string, outcome: DialOutcome): string {
       return outcome.refusal.text;
     case 'failed':
       return `${address}: ${outcome.reason}`;
+    case 'answered':
+      return `${address} answers, but has not connected to this node`;
     case 'linked':
       return '';
   }
@@ -46,5 +50,6 @@ export function viewOf(peer: Peer, lastRefusal: PeerRefusal | null): LinkView {
     isListed,
     lastRefusal,
     lastFailure,
+    contact: peer.contact.view,
   };
 }

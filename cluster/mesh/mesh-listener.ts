@@ -15,7 +15,7 @@ import { joinPath, joinRequestBytesMax, type MeshSettings } from './settings.ts'
 import { formatAddress, type Place } from './addresses.ts';
 import { listenerRefusals, type LinkRefusal, linkRefusals, meshListenFailed } from './codes.ts';
 import { LaneAcceptor, type LaneSocket, meshPath } from './lane-socket.ts';
-import { channelBindingOf, type MeshIdentity, nameIn, serverTls } from './tls.ts';
+import { channelBindingOf, type MeshIdentity, nameIn, otherClusterOf, serverTls } from './tls.ts';
 
 /** Given what was posted, parsed, and the channel binding of its connection. The body of the result is sent as JSON. */
 export type Join = (
@@ -158,12 +158,17 @@ export class MeshListener {
     }
   }
 
-  /** Who shows a foreign certificate and minds ours as little. A node of another cluster does, and ends by itself before. */
+  /** Who shows a foreign certificate and minds ours as little. A node of another cluster does so on purpose (`probe.ts`). */
   #shookHands(socket: TLSSocket): void {
     if (Object.keys(socket.getPeerCertificate()).length === 0 || this.#options.isOfCluster(socket)) return;
     const why = String(socket.authorizationError);
     const address = socket.remoteAddress ?? '';
-    this.#options.refused(address, linkRefusals.foreignCertificate(address, why));
+    const other = otherClusterOf(socket);
+    const refusal =
+      other === null
+        ? linkRefusals.foreignCertificate(address, why)
+        : linkRefusals.formerCluster(other.node, other.clusterId);
+    this.#options.refused(address, refusal);
   }
 
   /** Null: it has shown none of this cluster's authority. */

@@ -1,5 +1,7 @@
 /** The transport's state for one peer: its candidate addresses, its link and its dialler. */
+import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
+import { Contact } from './contact.ts';
 import type { Dialler } from './dialler.ts';
 import type { Link } from './link.ts';
 
@@ -17,6 +19,7 @@ export interface PeerPlaces {
 export class Peer {
   readonly node: NodeId;
   readonly dialler: Dialler;
+  readonly contact: Contact;
   link: Link | null = null;
   /** False: a guest, which holds a certificate of this cluster and is in no list yet. */
   isListed = false;
@@ -29,7 +32,8 @@ export class Peer {
   /** What it said of itself when it was last heard. */
   #said: string | null = null;
 
-  constructor(node: NodeId, dialler: (peer: Peer) => Dialler) {
+  constructor(node: NodeId, clock: Clock, dialler: (peer: Peer) => Dialler) {
+    this.contact = new Contact(clock);
     this.node = node;
     this.dialler = dialler(this);
   }

@@ -1,5 +1,6 @@
-/** A bare TCP connect that checks whether a port is open. It sends no data. */
+/** Connections that send no data: a bare TCP connect that checks whether a port is open, and a bare TLS handshake. */
 import { connect } from 'node:net';
+import { connect as connectTls, type SecureContext } from 'node:tls';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { parseAddress } from './addresses.ts';
 import type { Cancellable } from './dialler.ts';
@@ -29,6 +30,19 @@ export function probe(
   socket.on('connect', () => end(false, true));
   socket.on('error', (error) => end(isNobodyListening(error)));
   return { cancel: () => end(null) };
+}
+
+/**
+ * Shows this node's certificate to a node of another cluster, so that it can report who looks for a member at its address. An
+ * attempt to link does not, because it ends before the certificate is sent. The socket never keeps the process alive.
+ */
+export function showCertificate(address: string, secureContext: SecureContext, msMax: number): void {
+  const place = parseAddress(address);
+  if (place === null) return;
+  const socket = connectTls({ ...place, secureContext, servername: '', rejectUnauthorized: false }, () => socket.end());
+  socket.setTimeout(msMax, () => socket.destroy());
+  socket.on('error', () => socket.destroy());
+  socket.unref();
 }
 
 /** Of a name with several addresses all were tried: one that cannot be reached from here says nothing. */

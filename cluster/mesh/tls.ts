@@ -11,6 +11,7 @@ import {
   connect,
   type ConnectionOptions,
   createSecureContext,
+  type PeerCertificate,
   type SecureContext,
   type SecureContextOptions,
   type TLSSocket,
@@ -60,6 +61,17 @@ export function nameIn(socket: TLSSocket): string | null {
   const name: unknown = socket.getPeerCertificate().subject?.CN;
   return typeof name === 'string' && name.length > 0 ? name : null;
 }
+
+/** Returns who the other end claims to be, if that is a node of another cluster. The claim is not verified. */
+export function otherClusterOf(socket: TLSSocket): { readonly node: string; readonly clusterId: string } | null {
+  const { CN: authority, O: clusterId } = socket.getPeerCertificate().issuer ?? {};
+  const own = (socket.getCertificate() as PeerCertificate | null)?.issuer?.O;
+  const node = nameIn(socket);
+  if (authority !== 'Ringpost CA' || clusterId === own || !isPlainName(clusterId) || !isPlainName(node)) return null;
+  return { node, clusterId };
+}
+
+const isPlainName = (value: unknown): value is string => typeof value === 'string' && /^[\w-]{1,64}$/.test(value);
 
 /** A value that only the two ends of this connection share (RFC 9266 §2). */
 export const channelBindingOf = (socket: TLSSocket): Uint8Array =>

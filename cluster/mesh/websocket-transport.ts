@@ -17,7 +17,7 @@ import { waitAtMost } from '../../runtime/base/waiting.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import { LinkAcceptor } from './link-acceptor.ts';
 import { parseAddress, type Place } from './addresses.ts';
-import type { LinkRefusal } from './codes.ts';
+import { type LinkRefusal, linkRefusals } from './codes.ts';
 import { DialAttempt, type DialOutcome } from './dial-attempt.ts';
 import { type Cancellable, Dialler } from './dialler.ts';
 import { MeshListener, type Join } from './mesh-listener.ts';
@@ -26,7 +26,7 @@ import { type LaneCounts, noCounts } from './lane.ts';
 import { byLane, type ByLane, type Greeted, laneNames, Link } from './link.ts';
 import { failureOf, type LinkView, viewOf } from './link-view.ts';
 import { Peer, type PeerPlaces } from './peer.ts';
-import { probe } from './probe.ts';
+import { probe, showCertificate } from './probe.ts';
 import { type PeerRefusal, RefusalLog } from './refusal-log.ts';
 import { type MeshSettings, meshSettings } from './settings.ts';
 import { clientContext, isOfCluster, type MeshIdentity } from './tls.ts';
@@ -221,7 +221,7 @@ export class WebSocketTransport implements Transport {
   #peer(node: NodeId): Peer {
     const known = this.#peers.get(node);
     if (known !== undefined) return known;
-    const peer = new Peer(node, (made) => this.#diallerOf(made));
+    const peer = new Peer(node, this.#options.clock, (made) => this.#diallerOf(made));
     this.#peers.set(node, peer);
     return peer;
   }
@@ -255,7 +255,7 @@ export class WebSocketTransport implements Transport {
     const options = {
       peer,
       address,
-      context: (this.#context ??= clientContext(this.#options.identity())),
+      context: this.#clientContext(),
       settings: this.#settings,
       clock: this.#options.clock,
       isOfCluster: (socket: TLSSocket) => this.#isOfCluster(socket),
@@ -264,6 +264,15 @@ export class WebSocketTransport implements Transport {
       done,
     };
     return new DialAttempt(options, isKnock);
+  }
+
+  #clientContext(): ReturnType<typeof clientContext> {
+    return (this.#context ??= clientContext(this.#options.identity()));
+  }
+
+  #warnOfClosedPort({ node, contact }: Peer): void {
+    const warning = contact.takeWarning(this.#self, node);
+    if (warning !== null) this.#options.log.warn({ peer: node, code: 'nodeUnreachable' }, warning);
   }
 
   #isOfCluster(socket: TLSSocket): boolean {
@@ -294,11 +303,16 @@ export class WebSocketTransport implements Transport {
     // Others are expected where it only may be.
     const isOther = outcome.kind === 'refused' && outcome.refusal.code === 'wrongName';
     const isElsewhere = !peer.addresses().includes(address);
-    if (outcome.kind === 'refused' && !(isOther && isElsewhere)) {
+    if (outcome.kind === 'refused' && outcome.foundCluster !== undefined && !isElsewhere) {
+      this.#refused(peer.node, address, linkRefusals.memberReplaced(peer.node, address, outcome.foundCluster), 'us');
+      showCertificate(address, this.#clientContext(), this.#settings.handshakeMsMax);
+    } else if (outcome.kind === 'refused' && !(isOther && isElsewhere)) {
       // A seed may lead to a clone of the peer, which takes this node for the copy.
       const isDoubtful = isElsewhere && ['diskOlder', 'nodeIsCopy'].includes(outcome.refusal.code);
       this.#refused(peer.node, address, outcome.refusal, outcome.by, isDoubtful);
     }
+    peer.contact.attempted(address, outcome, !isElsewhere);
+    if (outcome.kind === 'answered') this.#warnOfClosedPort(peer);
     peer.lastFailure = failureOf(address, outcome);
     this.#options.log.debug({ peer: peer.node }, `cannot connect to ${peer.node}: ${peer.lastFailure}`);
     if (!peer.isListed) this.#forgetGuest(peer);
@@ -338,6 +352,7 @@ export class WebSocketTransport implements Transport {
     });
     peer.link = link;
     peer.lastFailure = null;
+    peer.contact.linked();
     peer.saidAddress(hello.address);
     this.#remember(hello);
     this.#refusals.forget(peer.node);
@@ -360,14 +375,18 @@ export class WebSocketTransport implements Transport {
   }
 
   /** It waits to be dialled and cannot dial itself. */
-  #knocked({ node, address, incarnation }: Hello): void {
-    if (!this.#mayCome(node)) return;
+  #knocked({ node, address, incarnation }: Hello): string | null {
+    if (!this.#mayCome(node)) return null;
     const peer = this.#peer(node);
     const isNews = peer.saidAddress(address) || peer.knockedIncarnation !== incarnation;
     peer.knockedIncarnation = incarnation;
-    if (peer.link !== null) return;
+    if (peer.link !== null) return null;
+
+    const note = peer.contact.knocked(isNews);
+    if (note !== null) this.#warnOfClosedPort(peer);
     if (isNews) peer.dialler.hurry();
     peer.dialler.start();
+    return note;
   }
 
   #broke(peer: Peer, link: Link, reason: string): void {

@@ -44,13 +44,51 @@ void describe('refused links', () => {
     const a = await world.node(n1, { settings });
     const b = await world.node(n2, { authority: await Authority.make('c2'), clusterId: 'c2', settings });
     acquaint(a, b);
-    await until(() => (a.transport.refusals()[0]?.times ?? 0) > 5, 'they keep trying');
+    await until(() => a.transport.refusals().some(({ times }) => times > 5), 'they keep trying');
     assert.equal(lastOf(a, 'n2'), 'foreignCertificate by us');
-    await until(() => b.transport.refusals().length > 0, 'the other side sees it too');
+    await until(() => lastOf(b, 'n1') !== undefined, 'the other side sees it too');
     // It does not dial, but says where it is, and is shown a certificate there.
     assert.equal(lastOf(b, 'n1'), 'foreignCertificate by us');
     for (const { logged } of [a, b]) assert.equal(logged.filter(({ code }) => code === 'foreignCertificate').length, 1);
     assert.deepEqual([a.told, b.told], [[], []]);
+  });
+
+  for (const [member, lost] of [
+    [n1, n2],
+    [n2, n1],
+  ] as const) {
+    void test(`${lost} has founded a new cluster at its old address: it and ${member} log how to rejoin`, async (t) => {
+      const world = new MeshWorld(t);
+      const fresh = await world.node(lost, { authority: await Authority.make('c2'), clusterId: 'c2' });
+      const old = await world.node(member);
+      old.transport.peersAre([{ node: lost, addresses: [fresh.address] }]);
+      await until(() => lastOf(fresh, '127.0.0.1') === 'formerCluster by us', 'the new cluster notices');
+
+      const warningOf = ({ logged }: typeof old): string => logged.find(({ level }) => level === 'warn')!.text;
+      assert.match(warningOf(fresh), new RegExp(`${member} of another cluster .c1. expects a member.*join ${member}`));
+      assert.match(warningOf(old), new RegExp(`cluster .c2.. ${lost} has probably lost its data.*replace ${lost} `));
+      assert.equal(old.transport.links()[0]!.contact.isRunning, false);
+    });
+  }
+
+  void test('a closed port is named and logged by both nodes, which know that the other is running', async (t) => {
+    const world = new MeshWorld(t);
+    const gone = await world.node(n3);
+    await gone.transport.close();
+    const settings = { knockMsMin: 10, knockMsMax: 20, retryMsMax: 20 };
+    const [a, b] = [await world.node(n1, { settings }), await world.node(n2, { settings, advertise: gone.address })];
+    a.transport.peersAre([{ node: n2, addresses: [gone.address] }]);
+    b.transport.peersAre([{ node: n1, addresses: [a.address] }]);
+    await until(() => b.transport.links()[0]!.contact.inbound !== null, 'n1 has told n2');
+
+    const failure = { cause: 'refused', address: gone.address };
+    assert.deepEqual(a.transport.links()[0]!.contact, { isRunning: true, outbound: failure, inbound: null });
+    assert.deepEqual(b.transport.links()[0]!.contact, { isRunning: true, outbound: null, inbound: failure });
+    for (const { logged } of [a, b]) {
+      const [line, ...more] = logged.filter(({ code }) => code === 'nodeUnreachable');
+      assert.ok(line!.text.includes(`is running, but n1 cannot connect to n2 at ${gone.address}: connection refused`));
+      assert.deepEqual(more, []);
+    }
   });
 
   void test('a node that says it is another than its certificate does is refused', async (t) => {
