@@ -16,6 +16,7 @@ import { BulletinBoard, bulletinTopic } from './status/bulletin-board.ts';
 import { withLogSearch } from './status/log-search.ts';
 import { withMergedReports } from './status/merged-report.ts';
 import { withNodeHealth } from './status/node-health.ts';
+import { relayTopic, withRelay } from './status/relay.ts';
 import { kpiTopics } from '../../runtime/node/kpi-sampling.ts';
 
 export interface AdminTargetParts extends Omit<EdgeTargetParts, 'peerTopics'> {
@@ -33,6 +34,7 @@ const peerTopics = [
   listenersApi.own.name,
   certificatesPort.ownCoverage.name,
   bulletinTopic,
+  relayTopic,
   kpiTopics.recent,
   kpiTopics.history,
   logsApi.search.name,
@@ -49,7 +51,10 @@ export function adminTarget(local: CoreTarget, { kinds, slackMs, rebuild, ...edg
     peers: () => liveness.peers(),
   });
   const answering = answeringRepairs(withNodeHealth(answeringDrain(local)), { store, clock, host });
-  const { target, gathering, bodies } = wholeTarget(board.answering(answering), { ...edge, peerTopics });
+  const relaying: CoreTarget = withRelay(answering, (node, topic, argument) =>
+    gathering.inspectAt(node, topic, argument),
+  );
+  const { target, gathering, bodies } = wholeTarget(board.answering(relaying), { ...edge, peerTopics });
   const others = {
     self,
     peers: () => liveness.peers().map(({ node }) => node),

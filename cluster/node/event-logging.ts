@@ -51,7 +51,7 @@ export function loggedEvents(
     },
     undeliverable: (err) => log.warn({ err }, 'delayed a notice because its message body cannot be read on this node'),
     alive: (node, isAlive) => {
-      log.info({ peer: node, isAlive }, isAlive ? `${node} is up` : `${node} is down`);
+      log.info({ peer: node, isAlive }, isAlive ? `${node} is up` : `${node} is down, or unreachable from this node`);
       if (!isAlive) regressed.delete(node);
       reporting.alive(node, isAlive);
     },

@@ -65,6 +65,8 @@ export interface SnapshotTransfer {
   readonly bytesPerSecond: number;
   /** An estimate. Null while there is no basis for one. */
   readonly secondsLeft: number | null;
+  /** Why nothing arrives. Null while the transfer advances. */
+  readonly stalledBy: 'lowSpace' | 'linkDown' | 'noLeader' | 'unknown' | null;
 }
 
 /** A node as other servers see it. */

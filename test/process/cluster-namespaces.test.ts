@@ -1,6 +1,6 @@
 /**
  * Three nodes in three network namespaces. One of them is cut off in one direction only: what the others send does not
- * reach it, what it sends reaches them.
+ * reach it, what it sends reaches them. Later, the link between the other two is cut.
  */
 // Tier: long
 import assert from 'node:assert/strict';
@@ -122,6 +122,16 @@ void test(
     await untilReadiness(world, 3, 200);
     for (const node of nodes) await until('all is whole again', () => seenBy(node, isWhole), grownMsMax, copiesEveryMs);
     await send(3, 'after');
+
+    world.cut(1, 2);
+    const namesCut = ({ problems: [first, ...others], shards }: Status): boolean => {
+      const [found] = first?.connections ?? [];
+      const isNamed = found?.address === `${world.address(2)}:2580` && found.cause === 'timedOut';
+      return isNamed && first!.code === 'linkDown' && others.length === 0 && shards.served === shards.total;
+    };
+    for (const node of nodes)
+      await until('the cut link is the only problem', () => seenBy(node, namesCut), servedMsMax);
+    world.heal();
     for (const node of nodes) {
       assert.deepEqual((await listMailbox(node, ann)).map(({ subject }) => subject).sort(), [...sent].sort());
     }

@@ -49,6 +49,12 @@ export class Namespaces {
     ip('-n', this.#name(0), 'rule', 'add', 'to', this.address(number), 'priority', rulePriority, 'blackhole');
   }
 
+  /** Drops what one of them sends to one other. */
+  cut(from: number, to: number): void {
+    const way = ['from', this.address(from), 'to', this.address(to)];
+    ip('-n', this.#name(0), 'rule', 'add', ...way, 'priority', rulePriority, 'blackhole');
+  }
+
   heal(): void {
     ip('-n', this.#name(0), 'rule', 'del', 'priority', rulePriority);
   }

@@ -89,7 +89,7 @@ const acceptsMail = (facts: Facts): boolean => hasQuorum(facts) && regionProblem
 
 const isSurveyed = (facts: Facts, node: string | null): boolean =>
   withCode(facts, 'mapUnknown').length === 0 &&
-  !withCode(facts, 'nodeDown', 'nodeRejected', 'nodeUnanswered', 'nodeNotReady').some(({ nodes }) =>
+  !withCode(facts, 'nodeDown', 'nodeUnreachable', 'nodeRejected', 'nodeUnanswered', 'nodeNotReady').some(({ nodes }) =>
     nodes.includes(node ?? ''),
   );
 
@@ -155,6 +155,11 @@ export const clusterAlerts: RuleTable = {
     find: (facts) => findingsOf(withCode(facts, 'nodeDown', 'nodeRejected'), true),
     isKnown: (facts) => withCode(facts, 'mapUnknown').length === 0,
   },
+  LinkDown: {
+    severity: 'critical',
+    find: (facts) => findingsOf(withCode(facts, 'nodeUnreachable', 'linkDown', 'formerCluster')),
+    isKnown: (facts) => withCode(facts, 'mapUnknown', 'nodeUnanswered').length === 0,
+  },
   NodeCopied: {
     severity: 'warning',
     isPerNode: true,
@@ -167,7 +172,9 @@ export const clusterAlerts: RuleTable = {
       const shards = sum(levelsOf(facts, 'shardsWithoutSpare'));
       if (shards === 0) return findingsOf(withCode(facts, 'singleReplica'));
       // A rolling upgrade has no spare replica for most of its duration, but each time because of another node.
-      const lacking = withCode(facts, 'nodeDown', 'nodeRejected', 'nodeCatchingUp').flatMap(({ nodes }) => nodes);
+      const lacking = withCode(facts, 'nodeDown', 'nodeUnreachable', 'nodeRejected', 'nodeCatchingUp').flatMap(
+        ({ nodes }) => nodes,
+      );
       const summary = `no spare replica for ${formatPlural(shards, 'shard')}: another node failure would stop them`;
       const fix = 'stop no further node, and run "ringpost cluster status" to see which one is down or behind';
       return [{ node: null, summary, fix, causes: lacking }];

@@ -293,7 +293,7 @@ export const placedWords = (deferred: number): string =>
     : `Moves of ${formatPlural(deferred, 'shard')} are deferred, because nodes are low on disk space. They resume when there is space. Run "ringpost cluster status" to see the nodes.`;
 
 const stoppedWords = (node: string, left: number): string =>
-  `${node} was removed, but ${formatPlural(left, 'shard')} cannot be served or replicated. Start the nodes that are down, or run "ringpost promote".`;
+  `${node} was removed, but ${formatPlural(left, 'shard')} cannot be served or replicated. Start the nodes that are down. "ringpost cluster status" says whether "ringpost promote" is needed.`;
 
 const unconfirmedWords = (node: string, unconfirmed: number): string =>
   `${node} is drained, but remote servers have not confirmed ${formatPlural(unconfirmed, 'sent message')}. Stopping it now may cause duplicates. To keep waiting, run "ringpost drain" again.`;

@@ -9,9 +9,11 @@ import type { NodeId } from '../../../runtime/base/ids.ts';
 import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
+import { safeText } from '../../../runtime/cli/units.ts';
 import type { MemberAnswer, MemberOrder } from '../operations/orders.ts';
 import { standbyStatusOf } from '../standby/standby-status.ts';
 import type { ClusterReport } from '../status/report.ts';
+import { transferProblems } from '../status/transfers.ts';
 import { leaveUnfinished } from './codes.ts';
 import { awayCodes } from './watch.ts';
 import { type ClusterFacts, factsOf, isAtGoal, type ShardFact } from '../status/facts.ts';
@@ -38,6 +40,7 @@ export async function watchOrder(
   let fewest = Number.POSITIVE_INFINITY;
   let slowestReadMs = 0;
   let isWaitExplained = false;
+  const stalled = new Set<NodeId>();
   for (;;) {
     const askedMs = cli.clock.monotonicMs();
     const report = await readOrGone(cli, order, read);
@@ -61,6 +64,12 @@ export async function watchOrder(
       progress.end();
       cli.note(waitingNote(awaited));
       isWaitExplained = true;
+    }
+    for (const { nodes, text, cure } of isDrain ? [] : transferProblems(facts)) {
+      if (stalled.has(nodes[0]!)) continue;
+      stalled.add(nodes[0]!);
+      progress.end();
+      cli.note(safeText(`Warning: ${text}. Fix: ${cure}.`));
     }
     await sleep(cli.clock, lookMs);
   }

@@ -188,7 +188,9 @@ const oneReplicaKept =
 export function planScreen(plan: PromotionPlan, risks = actorRisks): string {
   const { fellows, generation, others, shards, refusal, standbys = [] } = plan;
   const how = fellows.length === 0 ? 'alone' : 'together';
-  const removed = others.map(({ id, isWitness, lostMs }) => {
+  const removed = others.map(({ id, isWitness, lostMs, isRunning }) => {
+    if (isRunning === true)
+      return `  ${id}  STILL RUNNING: restore the link to it instead (see "ringpost cluster status")`;
     const since = lostMs === null ? 'not seen since this node started' : `down since ${formatTime(lostMs)}`;
     return `  ${id}  ${since}${isWitness ? ' (witness)' : ''}`;
   });

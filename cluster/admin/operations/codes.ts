@@ -1,6 +1,6 @@
 /** Errors of the membership operations. */
 import { isStandalone, joinByOptions } from '../../../runtime/base/embedding.ts';
-import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
+import { explained, OperationError, problemOf, refused, tryLater } from '../../../runtime/base/errors.ts';
 
 export const mapUnknown = (): OperationError =>
   tryLater('mapUnknown', {
@@ -8,7 +8,13 @@ export const mapUnknown = (): OperationError =>
     fix: 'wait a moment, or run the command on another node (--data DIR).',
   });
 
-const orPromote = 'If they are permanently lost, run "ringpost promote".';
+const orPromote = 'If they are running, check the network. If they are permanently lost, run "ringpost promote".';
+
+/** Replaces the fix of an error about a lost quorum, unless `fix` is null. */
+export function withFix(error: OperationError, fix: string | null): OperationError {
+  if (fix === null) return error;
+  return new OperationError({ ...error.data, ...explained({ problem: problemOf(error.data), fix: `${fix}.` }) });
+}
 
 export const metadataStopped = (voters: string): OperationError =>
   tryLater('metadataStopped', {

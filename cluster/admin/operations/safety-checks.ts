@@ -4,11 +4,13 @@
  * The report may be out of date by the time the operation runs, so the cluster map (`cluster/membership/metadata/member-rules.ts`)
  * and each shard's log enforce their own rules as well.
  */
+import type { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import type { ClusterFacts, MemberFact, ShardFact } from '../status/facts.ts';
 import { isInCluster } from '../status/facts.ts';
 import { rangesOf } from '../status/format.ts';
+import { networkFix } from '../status/link-problems.ts';
 import { nodeUnknown } from '../../membership/metadata/codes.ts';
 import { asPlaced } from '../../membership/metadata/duties.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
@@ -27,6 +29,7 @@ import {
   removalDropsCopies,
   removeSelf,
   voterDown,
+  withFix,
 } from './codes.ts';
 import type { MemberOrder } from './orders.ts';
 
@@ -39,7 +42,7 @@ export function judgeOrder(order: MemberOrder, facts: ClusterFacts): readonly st
     case 'undrain':
       return [];
     default:
-      if (isStopped(metadata, facts)) throw metadataStopped(listOf(metadata.voters ?? []));
+      if (isStopped(metadata, facts)) throw noMetadataQuorum(facts);
   }
   switch (order.kind) {
     case 'stay':
@@ -71,7 +74,7 @@ export function refuseWhileStarting(order: MemberOrder, facts: ClusterFacts): vo
   const taker = order.kind === 'replace' ? order.by : order.to;
   const isUnnoted = report.map?.nodes.find(({ id }) => id === taker)?.started === null;
   if (!isUnnoted || !members.some(({ id, alive }) => id === taker && alive)) return;
-  throw isStopped(metadata, facts) ? metadataStopped(listOf(metadata.voters ?? [])) : nodeStarting(taker);
+  throw isStopped(metadata, facts) ? noMetadataQuorum(facts) : nodeStarting(taker);
 }
 
 /** Returns a warning for each node that cannot receive the replicas that the map `next` assigns to it. */
@@ -173,9 +176,11 @@ function ofRemoval({ kind, node, isForced }: Removal, facts: ClusterFacts): stri
   if (stopped.length === 0) return found;
   const dead = stopped.flatMap(({ voters }) => voters ?? []).filter((id) => !memberOf(after, id).alive);
   const what = lossOf(stopped);
-  if (!isForced) throw majorityLost(node, what, listOf(dead));
+  if (!isForced) throw withFix(majorityLost(node, what, listOf(dead)), networkFix(facts));
   const awaited = dead.filter((id) => id !== node);
   const back = awaited.length === 0 ? '' : `${listOf(awaited)} returns or `;
+  const network = networkFix(facts);
+  if (network !== null) return [...found, `${what}. First ${network}.`];
   return [...found, `${what}. They stay stopped until ${back}you run "ringpost promote".`];
 }
 
@@ -234,8 +239,12 @@ export function requireServed(facts: ClusterFacts): void {
   if (stopped.length === 0) return;
   const voters = [...new Set(stopped.flatMap(({ voters: of }) => of ?? []))];
   const are = stopped.length === 1 ? 'has' : 'have';
-  throw belowQuorum(`${formatPlural(stopped.length, 'shard')} ${are} no quorum`, listOf(voters));
+  const error = belowQuorum(`${formatPlural(stopped.length, 'shard')} ${are} no quorum`, listOf(voters));
+  throw withFix(error, networkFix(facts));
 }
+
+const noMetadataQuorum = (facts: ClusterFacts): OperationError =>
+  withFix(metadataStopped(listOf(facts.metadata.voters ?? [])), networkFix(facts));
 
 function memberOf({ members }: ClusterFacts, node: string): MemberFact {
   const member = members.find(({ id }) => id === node);

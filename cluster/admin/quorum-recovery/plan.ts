@@ -50,7 +50,13 @@ export interface PromotionPlan {
   /** The other nodes that go on. */
   readonly fellows: readonly NodeId[];
   /** Who is left behind. `lostMs`: when it was heard last; null: not in this node's life. */
-  readonly others: readonly { readonly id: NodeId; readonly isWitness: boolean; readonly lostMs: number | null }[];
+  readonly others: readonly {
+    readonly id: NodeId;
+    readonly isWitness: boolean;
+    readonly lostMs: number | null;
+    /** In a dry run: it has no link to this node, but shows signs of life. */
+    readonly isRunning?: boolean;
+  }[];
   /** The metadata's last. */
   readonly shards: readonly PromotedShard[];
   /** The surviving nodes that are standbys, and become voters. Absent if there is none. */

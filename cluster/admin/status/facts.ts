@@ -8,11 +8,13 @@ import type { NodeId } from '../../../runtime/base/ids.ts';
 import { keepsMail } from '../../membership/metadata/duties.ts';
 import { isDiskFull, isWitness } from '../../membership/metadata/protocol.ts';
 import { regionOf } from '../../membership/metadata/regions.ts';
+import type { ConnectFailure } from '../../mesh/contact.ts';
+import { Connectivity } from './connectivity.ts';
 import type { ClusterReport, GroupReport, PeerReport } from './report.ts';
 
 /**
  * `ok`: has a leader, and all desired replicas are up. `moving`: replicas are being added, removed or caught up. `degraded`: a replica
- * is on a node that is down or full. `leaderless`: an election is pending. `stopped`: no quorum. `damaged`: the local replica is corrupt.
+ * is on a node that is down, full or cut off from the leader. `leaderless`: an election is pending. `stopped`: no quorum. `damaged`: the local replica is corrupt.
  */
 export type ShardState = 'ok' | 'moving' | 'degraded' | 'leaderless' | 'stopped' | 'damaged';
 
@@ -40,7 +42,7 @@ export interface ShardFact {
 
 export interface MemberFact {
   readonly id: NodeId;
-  /** `admitted`: it has not started yet. `unknown`: it is in no map that this node knows. */
+  /** `admitted`: the cluster has recorded no start of it yet. `unknown`: it is in no map that this node knows. */
   readonly state: 'member' | 'leaving' | 'removed' | 'admitted' | 'unknown';
   readonly isSelf: boolean;
   /** It votes and holds no mail. */
@@ -48,7 +50,14 @@ export interface MemberFact {
   /** It stores mail and does not vote. */
   readonly isStandby: boolean;
   readonly keepsMail: boolean;
+  /** This node reaches it, directly or through other nodes. */
   readonly alive: boolean;
+  /** This node reaches it directly. */
+  readonly isReachable: boolean;
+  /** It is `alive`, or has no link but shows other signs of life. */
+  readonly isRunning: boolean;
+  /** Why this node cannot connect to it. */
+  readonly failure: ConnectFailure | null;
   readonly sinceMs: number | null;
   readonly address: string | null;
   /** Empty if the node has no label, or until all nodes support regions. */
@@ -82,6 +91,7 @@ export interface ShardSum {
 
 export interface ClusterFacts {
   readonly report: ClusterReport;
+  readonly connectivity: Connectivity;
   /** By id. */
   readonly members: readonly MemberFact[];
   /** Of actors: 0 … shardCount - 1. */
@@ -94,27 +104,24 @@ export interface ClusterFacts {
 }
 
 export function factsOf(report: ClusterReport): ClusterFacts {
-  const living = livingNodes(report);
+  const connectivity = new Connectivity(report);
   const views = bestViews(report.groups);
-  const claims = bestClaims(report, living);
+  const claims = bestClaims(report, connectivity);
   const all = Array.from({ length: report.shardCount + 1 }, (_, shard) =>
-    shardFact(report, shard, views.get(shard), claims.get(shard), living),
+    shardFact(report, shard, views.get(shard), claims.get(shard), connectivity),
   );
   const shards = all.slice(0, report.shardCount);
   const witnesses = new Set(report.map?.nodes.filter(isWitness).map(({ id }) => id));
   const goals = shards.map(({ desired }) => desired?.filter((node) => !witnesses.has(node)).length ?? 0);
   return {
     report,
+    connectivity,
     shards,
     metadata: all[report.shardCount] as ShardFact,
-    members: membersOf(report, shards, living),
+    members: membersOf(report, shards, connectivity),
     sum: sumOf(shards),
     goal: report.placement === null ? null : goals.reduce((most, each) => Math.max(most, each), 0),
   };
-}
-
-function livingNodes({ self, peers }: ClusterReport): ReadonlySet<NodeId> {
-  return new Set([self.id, ...peers.filter(({ status }) => status === 'alive').map(({ id }) => id)]);
 }
 
 /** A leader of a newer term knows more than any other; of one term, whoever has more committed. */
@@ -138,10 +145,11 @@ interface Claimed {
   readonly term: number;
 }
 
-function bestClaims({ claims }: ClusterReport, living: ReadonlySet<NodeId>): ReadonlyMap<number, Claimed> {
+/** The claims of a node without a link to this one are out of date. */
+function bestClaims({ claims }: ClusterReport, { routes }: Connectivity): ReadonlyMap<number, Claimed> {
   const best = new Map<number, Claimed>();
   for (const { node, shard, term } of claims) {
-    if (!living.has(node)) continue;
+    if (routes.get(node)?.length !== 1) continue;
     if (term > (best.get(shard)?.term ?? -1)) best.set(shard, { node, term });
   }
   return best;
@@ -152,18 +160,21 @@ function shardFact(
   shard: number,
   view: GroupReport | undefined,
   claim: Claimed | undefined,
-  living: ReadonlySet<NodeId>,
+  connectivity: Connectivity,
 ): ShardFact {
+  const living = new Set(connectivity.routes.keys());
   // A claim of the same term is the same leader; a newer one has not reached the replica here.
   const isClaimNewer = claim !== undefined && (view === undefined || claim.term > view.term || view.leader === null);
-  const leader = isClaimNewer ? claim.node : (view?.leader ?? null);
+  const desired = report.placement?.voters[shard] ?? null;
+  const voters = view?.voters ?? null;
+  const known = isClaimNewer ? claim.node : (view?.leader ?? null);
+  const leader = known ?? presumedLeader(report, likelyVoters({ voters, desired }) ?? [], connectivity);
   const isLed = leader !== null && living.has(leader);
   const isServed = isLed && (isClaimNewer || view?.role !== 'leader' || view.isServed);
-  const voters = view?.voters ?? null;
-  const desired = report.placement?.voters[shard] ?? null;
   const catchingUp = lackingOf(view).filter((node) => living.has(node) && voters?.includes(node) === true);
   const paused = shard === report.shardCount ? [] : pausedVoters(report, voters ?? [], leader, living);
-  const current = paused.length === 0 ? living : new Set([...living].filter((node) => !paused.includes(node)));
+  const isFed = (node: NodeId): boolean => !paused.includes(node) && !(isLed && connectivity.isCut(leader, node));
+  const current = new Set([...living].filter(isFed));
   const holding = voters?.filter((node) => current.has(node) && node !== view?.witness);
   const copies = holding?.filter((node) => !catchingUp.includes(node)).length ?? null;
   const witness = view?.witness ?? null;
@@ -175,8 +186,37 @@ function shardFact(
     leader: isLed ? leader : null,
     term: isClaimNewer ? claim.term : (view?.term ?? null),
     committed: view?.committed ?? null,
-    state: view !== undefined && view.damagedFrom !== null ? 'damaged' : stateOf(fact, isLed, isLed ? current : living),
+    state:
+      view !== undefined && view.damagedFrom !== null
+        ? 'damaged'
+        : isLed
+          ? ledStateOf(fact, current)
+          : unledStateOf(likelyVoters({ voters, desired }), connectivity),
   };
+}
+
+/**
+ * A node before 0.4.0 relays no questions, so a node behind it cannot say what it leads. The others would have elected a leader for
+ * a shard of that node by now, unless they heard from one.
+ */
+function presumedLeader(
+  { surveys }: ClusterReport,
+  voters: readonly NodeId[],
+  connectivity: Connectivity,
+): NodeId | null {
+  const isUnasked = (node: NodeId): boolean =>
+    (connectivity.routes.get(node)?.length ?? 0) > 1 &&
+    surveys?.find((each) => each.node === node)?.hasAnswered !== true;
+  return voters.find((node) => isUnasked(node) && canWin(node, voters, connectivity)) ?? null;
+}
+
+/** A node without a replica, or with one that is still empty, knows only which nodes should vote. */
+export const likelyVoters = ({ voters, desired }: Pick<ShardFact, 'voters' | 'desired'>): readonly NodeId[] | null =>
+  voters === null || voters.length === 0 ? (desired ?? voters) : voters;
+
+function canWin(node: NodeId, voters: readonly NodeId[], connectivity: Connectivity): boolean {
+  const votes = voters.filter((voter) => connectivity.isUp(voter) && !connectivity.isCut(node, voter));
+  return connectivity.isUp(node) && 2 * votes.length > voters.length;
 }
 
 /** Followers with a full disk receive no mail while the other voters have a majority (`placement/full-replicas.ts`). */
@@ -199,15 +239,14 @@ function lackingOf(view: GroupReport | undefined): readonly NodeId[] {
   return view.role === 'leader' ? (view.catchingUp ?? []) : view.isInstalling ? [view.node] : [];
 }
 
-function stateOf(
+function unledStateOf(voters: readonly NodeId[] | null, connectivity: Connectivity): ShardState {
+  return voters === null || voters.some((node) => canWin(node, voters, connectivity)) ? 'leaderless' : 'stopped';
+}
+
+function ledStateOf(
   { voters, desired, learners, catchingUp }: Pick<ShardFact, 'voters' | 'desired' | 'learners' | 'catchingUp'>,
-  isLed: boolean,
   living: ReadonlySet<NodeId>,
 ): ShardState {
-  if (!isLed) {
-    const reached = voters?.filter((node) => living.has(node)).length ?? 0;
-    return voters !== null && reached * 2 <= voters.length ? 'stopped' : 'leaderless';
-  }
   // Led by another node, without a replica here: what it should have is taken for what it has.
   if (voters === null) return 'ok';
   if (desired !== null && !isSameSet(voters, desired)) return 'moving';
@@ -236,7 +275,7 @@ function sumOf(shards: readonly ShardFact[]): ShardSum {
 export const isAtGoal = ({ voters, desired }: ShardFact): boolean =>
   voters !== null && desired !== null && isSameSet(voters, desired);
 
-function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: ReadonlySet<NodeId>): MemberFact[] {
+function membersOf(report: ClusterReport, shards: readonly ShardFact[], connectivity: Connectivity): MemberFact[] {
   const { self, map } = report;
   const records = new Map(map?.nodes.map((node) => [node.id, node]));
   const peers = new Map(report.peers.map((peer) => [peer.id, peer]));
@@ -245,7 +284,9 @@ function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: 
     const record = records.get(id);
     const peer = peers.get(id);
     const isSelf = id === self.id;
-    const isAdmitted = record?.state === 'member' && record.started === null && !isSelf && !living.has(id);
+    const isReachable = isSelf || peer?.status === 'alive';
+    const isRunning = connectivity.isRunning(id) && (isReachable || record?.state !== 'removed');
+    const isAdmitted = record?.state === 'member' && record.started === null && !connectivity.isUp(id);
     return {
       id,
       isSelf,
@@ -253,7 +294,10 @@ function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: 
       isStandby: record?.isStandby === true,
       keepsMail: record === undefined || keepsMail(record),
       state: isAdmitted ? 'admitted' : (record?.state ?? 'unknown'),
-      alive: living.has(id),
+      alive: connectivity.isUp(id),
+      isReachable,
+      isRunning,
+      failure: peer?.contact?.outbound ?? null,
       sinceMs: isSelf ? self.startedMs : (peer?.sinceMs ?? null),
       // A peer that dialled us is linked from a port where nobody listens.
       address: isSelf ? self.meshAddress : record?.address || peer?.address || null,
@@ -265,9 +309,9 @@ function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: 
       leads: shards.filter(({ leader }) => leader === id).length,
       replicas: shards.filter(({ voters }) => voters?.includes(id) === true).length,
       catchingUp: shards.filter((shard) => shard.catchingUp.includes(id)).length,
-      load: living.has(id) ? (report.loads?.find(({ node }) => node === id)?.load ?? null) : null,
+      load: connectivity.isUp(id) ? (report.loads?.find(({ node }) => node === id)?.load ?? null) : null,
       clockAheadMs: isSelf ? 0 : (peer?.wallAheadMs ?? null),
-      roundTripMs: living.has(id) ? (peer?.roundTripMs ?? null) : null,
+      roundTripMs: isReachable ? (peer?.roundTripMs ?? null) : null,
       lastRefusal: peer?.refusal ?? null,
     };
   });
@@ -285,3 +329,9 @@ export const isVoter = ({ state, keepsMail, isStandby }: MemberFact): boolean =>
   keepsMail && !isStandby && (state === 'member' || state === 'leaving');
 
 export const holdsData = (member: MemberFact): boolean => isVoter(member) && !member.isWitness;
+
+/** A node that reaches no other cannot tell a failed peer from a failed network, unless the peer's machine refuses. */
+export function absenceOf({ failure }: MemberFact, { connectivity }: ClusterFacts): 'down' | 'unreachable' {
+  const isSilent = failure !== null && failure.cause !== 'refused' && failure.cause !== 'rejected';
+  return isSilent && connectivity.routes.size === 1 ? 'unreachable' : 'down';
+}

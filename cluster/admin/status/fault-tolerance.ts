@@ -1,5 +1,6 @@
 /** How many node failures the cluster survives, as a number for scripts and as sentences for the status screen. */
 import { isStandalone, joinByOptions } from '../../../runtime/base/embedding.ts';
+import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { isLoopbackAddress } from '../../../runtime/config/loopback.ts';
 import { isDiskFull } from '../../membership/metadata/protocol.ts';
@@ -13,23 +14,38 @@ import {
   replicaCount,
   type ShardFact,
 } from './facts.ts';
+import { networkFix } from './link-problems.ts';
 
 /**
- * The number of further node failures after which every shard still has a quorum and an up-to-date replica. Voters that are down or
- * catching up do not count. With `copies.durability = regions`, a shard also needs replicas in two regions. It is 0 if the voters of
+ * The number of further node failures after which every shard still has a quorum and an up-to-date replica. Voters that are down,
+ * catching up or without a link to another voter do not count. With `copies.durability = regions`, a shard also needs replicas in two regions. It is 0 if the voters of
  * some shard are unknown.
  */
 export function faultToleranceOf(facts: ClusterFacts): number {
   const { shards, metadata, members } = facts;
   const alive = new Set(members.filter((member) => member.alive).map(({ id }) => id));
-  const spareOf = ({ voters, witness, copies, desired }: ShardFact): number => {
+  const spareOf = ({ voters, witness, copies, desired, catchingUp }: ShardFact): number => {
     if (voters === null || copies === null) return 0;
-    const votes = copies + (witness !== null && alive.has(witness) ? 1 : 0);
+    const current = voters.filter((node) => alive.has(node) && !catchingUp.includes(node));
+    const votes = Math.min(
+      copies + (witness !== null && alive.has(witness) ? 1 : 0),
+      mutuallyLinked(current, facts).length,
+    );
     // A shard that is shrinking may remove a live voter before it notices the failures, so it tolerates no more than its goal.
     const atGoal = Math.floor(((desired ?? voters).length - 1) / 2);
     return Math.min(copies - 1, votes - Math.floor(voters.length / 2) - 1, atGoal);
   };
   return Math.max(0, Math.min(spareOf(metadata), ...shards.map(spareOf), spareForDurability(facts)));
+}
+
+/** Leaves out one end of each missing link, starting with the nodes that miss the most. */
+function mutuallyLinked(nodes: readonly NodeId[], { connectivity }: ClusterFacts): NodeId[] {
+  const cutsOf = (node: NodeId): number => nodes.filter((other) => connectivity.isCut(node, other)).length;
+  const kept: NodeId[] = [];
+  for (const node of nodes.toSorted((a, b) => cutsOf(a) - cutsOf(b))) {
+    if (!kept.some((other) => connectivity.isCut(node, other))) kept.push(node);
+  }
+  return kept;
 }
 
 /** The number of failures after which every shard still has replicas in two regions, if the durability level needs that. */
@@ -70,6 +86,9 @@ export function toleranceLines(facts: ClusterFacts): string[] {
   }
   // Shards that refuse changes are already listed as a problem.
   if (forDurability < 0) return [];
+  if (networkFix(facts) !== null && faultToleranceOf(facts) === 0 && members.filter(isVoter).length > 2) {
+    return ['Until the missing links are restored, a node failure may stop some shards.'];
+  }
   if (members.some((member) => isVoter(member) && member.isWitness)) {
     if (nodes.length === 2) return [`Two nodes and a witness: ${witnessClause(members, shards)}.`];
     if (goal === 2) return [`Two regions and a witness: ${witnessClause(members, shards)}.`];

@@ -2,7 +2,8 @@
  * Completes a node's report with the views of all shard leaders, and with what each node reports about itself.
  *
  * Only a leader knows which replicas are behind. Above three nodes, every node also lacks some shards, and a removed replica has a stale
- * view. A leader that does not answer in time is left out, and is marked as unanswered.
+ * view. A leader that does not answer in time is left out, and is marked as unanswered. A node that only other nodes reach is
+ * asked through them.
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -15,8 +16,10 @@ import { certificatesPort } from '../../../runtime/node/certificates-port.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { clusterApi } from '../api.ts';
 import type { ScatterGather } from '../../rpc/scatter-gather.ts';
+import { Connectivity } from './connectivity.ts';
 import { surveyKpis } from './kpi-survey.ts';
-import { type Asking, answerOf, surveyNodes } from './node-survey.ts';
+import { type Asking, answerOf, survey, surveyNodes } from './node-survey.ts';
+import { askAlong, hopsMax } from './relay.ts';
 import type { ClusterReport, GroupReport } from './report.ts';
 import { kpiSurvey } from '../../../runtime/node/kpi-sampling.ts';
 
@@ -49,6 +52,13 @@ export function withMergedReports(
     clusterApi.report.handledBy(merged),
     clusterPort.summary.handledBy(async () => (await import('./screens.ts')).clusterSummary(await merged())),
     kpiSurvey.handledBy(async (request) => surveyKpis(await clusterApi.report.call(target), request, asking)),
+    // A promotion removes every node without a link, so its plan must say which of them are running.
+    clusterApi.promote.handledBy(async (wish) => {
+      const plan = await clusterApi.promote.call(target, wish);
+      if (!wish.isDryRun || 'toGeneration' in plan) return plan;
+      const connectivity = new Connectivity(await mergedReport(await clusterApi.report.call(target), asking));
+      return { ...plan, others: plan.others.map((node) => ({ ...node, isRunning: connectivity.isRunning(node.id) })) };
+    }),
     // Only the leaders of a node's shards know whether the cluster can do without it.
     clusterApi.orderMembers.handledBy(async (order) => {
       const withReport = { ...order, report: await merged() };
@@ -75,17 +85,50 @@ async function ifHandled<Status>(call: Promise<Status>): Promise<Status | null> 
 }
 
 export async function mergedReport(own: ClusterReport, asking: Asking): Promise<ClusterReport> {
+  const report = await withAnswers(own, asking);
+  // Nodes notice a failure at different moments. One that still reached a failed node has noticed by now.
+  const { routes } = new Connectivity(report);
+  const isInDoubt = report.surveys?.some(
+    ({ node, hasAnswered }) => !hasAnswered && (routes.get(node)?.length ?? 0) > 1,
+  );
+  return isInDoubt === true ? await withAnswers(own, asking) : report;
+}
+
+async function withAnswers(own: ClusterReport, asking: Asking): Promise<ClusterReport> {
   const leaders = nodesToAsk(own);
   const [surveys, views] = await Promise.all([
     surveyNodes(own, asking),
     Promise.all(leaders.map((node) => groupsLedBy(node, whichOf(own, node), asking))),
   ]);
   const silent = new Set(leaders.filter((_, i) => views[i] === null));
-  return {
+  const direct = {
     ...own,
     groups: [...own.groups, ...views.flatMap((groups) => groups ?? [])],
-    surveys: surveys.map((survey) => (silent.has(survey.node) ? { ...survey, hasAnswered: false } : survey)),
+    surveys: surveys.map((each) => (silent.has(each.node) ? { ...each, hasAnswered: false } : each)),
   };
+  return await withRelayedAnswers(direct, asking);
+}
+
+/** Adds the nodes that this node reaches only through others. Their answers may reveal further ones. */
+async function withRelayedAnswers(report: ClusterReport, asking: Asking): Promise<ClusterReport> {
+  const { surveys = [] } = report;
+  const routes = [...new Connectivity(report).routes].filter(
+    ([node, route]) => route.length <= hopsMax && !surveys.some((each) => each.node === node),
+  );
+  if (routes.length === 0) return report;
+
+  const answers = await Promise.all(
+    routes.map(async ([node, route]) => {
+      const along: Asking = { ...asking, ask: (_, topic, argument) => askAlong(asking.ask, route, topic, argument) };
+      const [surveyed, groups] = await Promise.all([survey(node, report, along), groupsLedBy(node, null, along)]);
+      return { surveyed: groups === null ? { ...surveyed, hasAnswered: false } : surveyed, groups: groups ?? [] };
+    }),
+  );
+  const groups = [...report.groups, ...answers.flatMap((answer) => answer.groups)];
+  return await withRelayedAnswers(
+    { ...report, groups, surveys: [...surveys, ...answers.map(({ surveyed }) => surveyed)] },
+    asking,
+  );
 }
 
 /** Returns all groups that other nodes lead, except those of a leader that does not answer. */

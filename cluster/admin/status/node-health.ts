@@ -2,9 +2,11 @@
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { clusterPort, type NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
+import { type ConnectFailure, isFailureCause } from '../../mesh/contact.ts';
 import type { StandbyReport } from '../../standby/standby-report.ts';
 import { clusterApi } from '../api.ts';
-import type { NodeHealth, SpaceReport, TransferReport } from './report.ts';
+import { linksOf } from './connectivity.ts';
+import type { NodeHealth, NodeLinks, SpaceReport, TransferReport } from './report.ts';
 
 /** Adds `clusterApi.nodeHealth` to the target of this node alone. */
 export function withNodeHealth(local: CoreTarget): CoreTarget {
@@ -26,6 +28,7 @@ async function ownHealth(local: CoreTarget): Promise<NodeHealth> {
     mesh: messageOf(self.meshProblem, self.meshFix),
     damagedShards: groups.filter(({ damagedFrom }) => damagedFrom !== null).map(({ shard }) => shard),
     unreachable: peers.filter(({ status }) => status !== 'alive').map(({ id }) => id),
+    links: linksOf(peers),
     ...(standby === undefined ? {} : { standby }),
     ...(transfer === undefined ? {} : { transfer }),
     ...(space === undefined ? {} : { space }),
@@ -45,7 +48,7 @@ const isProblem = (value: unknown): value is NodeProblem =>
 
 /** Returns null for a malformed answer. Unknown fields and problem codes of a newer release are accepted. */
 export function parseNodeHealth(value: unknown): NodeHealth | null {
-  const { problems, unfit, mesh, damagedShards, unreachable, standby, transfer, space } = fieldsOf(value);
+  const { problems, unfit, mesh, damagedShards, unreachable, links, standby, transfer, space } = fieldsOf(value);
   if (!Array.isArray(problems) || !problems.every(isProblem)) return null;
   if (!Array.isArray(damagedShards) || !damagedShards.every((shard) => Number.isSafeInteger(shard))) return null;
   if (!Array.isArray(unreachable) || !unreachable.every((node) => typeof node === 'string')) return null;
@@ -55,9 +58,34 @@ export function parseNodeHealth(value: unknown): NodeHealth | null {
     mesh: messageOf(fieldsOf(mesh)['text'], fieldsOf(mesh)['fix']),
     damagedShards: damagedShards as number[],
     unreachable: unreachable as NodeId[],
+    ...parseLinks(links),
     ...(isStandbyReport(standby) ? { standby } : {}),
     ...(isTransferReport(transfer) ? { transfer } : {}),
     ...(isSpaceReport(space) ? { space } : {}),
+  };
+}
+
+function parseLinks(value: unknown): { readonly links?: NodeLinks } {
+  const { reached, contacts } = fieldsOf(value);
+  if (!Array.isArray(reached) || !Array.isArray(contacts)) return {};
+
+  const parsed = contacts.map(fieldsOf).map(({ node, isRunning, outbound, inbound }) => ({
+    node: node as NodeId,
+    isRunning: isRunning === true,
+    outbound: parseFailure(outbound),
+    inbound: parseFailure(inbound),
+  }));
+  return { links: { reached: reached as NodeId[], contacts: parsed } };
+}
+
+/** A cause of a newer release counts as `failed`. */
+function parseFailure(value: unknown): ConnectFailure | null {
+  const { cause, address, detail } = fieldsOf(value);
+  if (typeof address !== 'string') return null;
+  return {
+    cause: isFailureCause(cause) ? cause : 'failed',
+    address,
+    ...(typeof detail === 'string' ? { detail } : {}),
   };
 }
 

@@ -43,7 +43,7 @@ export function surveyNodes(own: ClusterReport, asking: Asking): Promise<NodeSur
   return Promise.all([own.self.id, ...up].map((node) => survey(node, own, asking)));
 }
 
-async function survey(node: NodeId, own: ClusterReport, asking: Asking): Promise<NodeSurvey> {
+export async function survey(node: NodeId, own: ClusterReport, asking: Asking): Promise<NodeSurvey> {
   // Each node lists the shards that it leads, so no letter counts twice. A peer selects them itself.
   const led = own.groups.filter(({ role }) => role === 'leader').map(({ shard }) => shard);
   const page = { limit: deadLettersCountedMax, ...(node === own.self.id ? { shards: led } : {}) };

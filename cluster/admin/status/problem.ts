@@ -1,6 +1,7 @@
 /** The shape and the codes of a problem in the cluster status. */
 import { problemOf } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
+import type { FailureCause } from '../../mesh/contact.ts';
 
 /** Public: scripts and alert rules match on these. They are described in `docs/monitor/health.md`. */
 export type ProblemCode =
@@ -11,12 +12,15 @@ export type ProblemCode =
   | 'nodeIsolated'
   | 'nodeNotStarted'
   | 'nodeDown'
+  | 'nodeUnreachable'
   | 'nodeRejected'
+  | 'formerCluster'
   | 'commitsLost'
   | 'nodeUnanswered'
   | 'linkDown'
   | 'nodeCatchingUp'
   | 'replicasBuilding'
+  | 'transferStalled'
   | 'lowSpace'
   | 'deadLetters'
   | 'shardsStopped'
@@ -45,6 +49,13 @@ export interface Problem {
   readonly cure: string;
   /** For `nodeRejected` and `peerRejected`: the error code of the rejection. */
   readonly refusalCode?: string;
+  /** For `linkDown` and `nodeUnreachable`: the connections that are known to fail. */
+  readonly connections?: readonly {
+    readonly from: NodeId;
+    readonly to: NodeId;
+    readonly address: string;
+    readonly cause: FailureCause;
+  }[];
   /** For `standbyLagging`: the age of the recovery point. */
   readonly lagMs?: number;
 }

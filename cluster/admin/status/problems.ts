@@ -8,27 +8,43 @@ import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { livenessSettings } from '../../membership/liveness/settings.ts';
 import { standbyProblems } from '../standby/standby-status.ts';
-import { type ClusterFacts, holdsData, isInCluster, isVoter, type MemberFact, type ShardFact } from './facts.ts';
+import {
+  absenceOf,
+  type ClusterFacts,
+  holdsData,
+  isInCluster,
+  isVoter,
+  likelyVoters,
+  type MemberFact,
+  type ShardFact,
+} from './facts.ts';
 import { formatMoment, formatSpan, rangesOf } from './format.ts';
+import { linkProblems, networkFix, placeOf, promotionAdvice, quorumFix } from './link-problems.ts';
 import { clauseOf, nodeProblem, type Problem, type ProblemCode } from './problem.ts';
 import { regionProblems } from './region-losses.ts';
 import { surveyedProblems } from './surveyed-problems.ts';
+import { transferProblems } from './transfers.ts';
 
 /** Smaller clock offsets are not reported. */
 const clockOffMsWarn = 1_000;
 /** Older rejections are not reported. */
 const refusalMsMax = 10 * 60_000;
 const refusalsShownMax = 5;
+/** The members of another cluster dial or knock every few seconds for as long as they miss a node. */
+const formerClusterMsMax = 60_000;
 
 export function problemsOf(facts: ClusterFacts): Problem[] {
   return [
     ...lostCommitProblems(facts),
+    ...formerClusterProblems(facts),
+    ...linkProblems(facts),
     ...ownProblems(facts),
     ...facts.members.flatMap((member) => peerProblems(member, facts)),
     ...(facts.report.slowNodes ?? []).map(slowDiskProblem),
     ...facts.members.flatMap((member) => catchUpProblems(member, facts)),
     ...shardProblems(facts),
     ...surveyedProblems(facts),
+    ...transferProblems(facts),
     ...facts.members.flatMap((member) => buildingProblems(member, facts)),
     ...countProblems(facts),
     ...regionProblems(facts),
@@ -56,7 +72,17 @@ function lostCommitProblems(facts: ClusterFacts): Problem[] {
   });
 }
 
-function ownProblems({ report, members, sum }: ClusterFacts): Problem[] {
+/** A node that others have joined has not founded its cluster by accident: it has only taken over an address, which is logged. */
+function formerClusterProblems({ report, members }: ClusterFacts): Problem[] {
+  const found = report.refusals.find(
+    ({ code, atMs }) => code === 'formerCluster' && report.nowMs - atMs <= formerClusterMsMax,
+  );
+  if (found === undefined || members.length > 1) return [];
+  return [nodeProblem('formerCluster', report.self.id, clauseOf(found.text, found.fix), found.fix ?? 'check the log')];
+}
+
+function ownProblems(facts: ClusterFacts): Problem[] {
+  const { report, members, sum } = facts;
   const { self, map } = report;
   const found: Problem[] = [];
   const add = (code: ProblemCode, text: string, fix: string): void =>
@@ -81,15 +107,24 @@ function ownProblems({ report, members, sum }: ClusterFacts): Problem[] {
     const fix = isStandalone()
       ? 'wait a moment; if this persists, start the other nodes, or give the new address of one with --set mesh.seeds=HOST:PORT'
       : 'wait a moment; if this persists, start the other nodes, or pass the new address of one in seeds';
-    add('mapUnknown', 'this node has not received the cluster map yet', fix);
+    const peers = members.filter(({ isSelf }) => !isSelf);
+    const failed = peers.filter(({ failure }) => failure !== null).map((peer) => `${peer.id} at ${placeOf(peer)}`);
+    const cause = failed.length === 0 ? '' : `: it cannot connect to ${failed.join(', ')}`;
+    const isCutOff = peers.some(({ isRunning }) => isRunning) && peers.every(({ alive }) => !alive);
+    add(
+      'mapUnknown',
+      `this node has not received the cluster map yet${cause}`,
+      isCutOff ? 'restore the link to a running node; the map then arrives by itself' : fix,
+    );
   }
   const others = members.filter((member) => isInCluster(member) && !member.isSelf && member.state !== 'admitted');
   // With two nodes, `nodeDown` already says this.
   if (others.length > 1 && others.every(({ alive }) => !alive)) {
     const effect = sum.served === 0 ? 'it accepts no writes' : `${shardsAre(sum.total - sum.served)} stopped`;
     const text = `${self.id} cannot reach any other node${sum.served === sum.total ? '' : `, so ${effect}`}`;
-    const addresses = others.map(({ id, address }) => `${id} (${address ?? 'address unknown'})`).join(', ');
-    add('nodeIsolated', text, `check network connectivity from this node to ${addresses}`);
+    const addresses = others.map((other) => `${other.id} at ${placeOf(other)}`).join(', ');
+    const fix = `check network connectivity from this node to ${addresses}`;
+    add('nodeIsolated', text, networkFix(facts) ?? fix);
   }
   return found;
 }
@@ -101,11 +136,17 @@ function slowDiskProblem(id: NodeId): Problem {
 }
 
 function peerProblems(member: MemberFact, facts: ClusterFacts): Problem[] {
-  const { id, address, lastRefusal } = member;
-  if (member.isSelf || !isInCluster(member)) return [];
+  const { id, lastRefusal } = member;
+  // Without a map, a rejection is all that explains a missing link.
+  const isRejected = lastRefusal !== null && !member.alive && facts.report.map === null;
+  if (member.isSelf || !(isInCluster(member) || isRejected)) return [];
+  // `linkProblems` reports it.
+  if (member.isRunning && !member.alive && lastRefusal === null) return [];
   const start = isStandalone() ? `run "ringpost start --data DIR" on ${id}` : `start your program on ${id}`;
-  if (member.state === 'admitted') {
-    return [nodeProblem('nodeNotStarted', id, `${id} has joined but has not been started`, start)];
+  const orConnect = `if it is running, check network connectivity to ${placeOf(member)}`;
+  if (member.state === 'admitted' && lastRefusal === null) {
+    const text = `${id} has joined but has not been started, or cannot connect`;
+    return [nodeProblem('nodeNotStarted', id, text, `${start}; ${orConnect}`)];
   }
   if (member.alive) {
     const unfit = facts.report.surveys?.find(({ node }) => node === id)?.health?.unfit ?? null;
@@ -113,7 +154,7 @@ function peerProblems(member: MemberFact, facts: ClusterFacts): Problem[] {
       const text = `${id} does not lead shards: ${clauseOf(unfit.text, unfit.fix)}`;
       return [nodeProblem('nodeUnfit', id, text, `on ${id}, ${unfit.fix ?? 'check the log'}`)];
     }
-    if (facts.report.peers.find((peer) => peer.id === id)?.isFit !== false) return [];
+    if (!member.isReachable || facts.report.peers.find((peer) => peer.id === id)?.isFit !== false) return [];
     const text = `${id} does not lead shards: it is drained, or has a slow disk, a stalled event loop or a wrong clock`;
     return [nodeProblem('nodeUnfit', id, text, `run "ringpost cluster status" on ${id} to see the reason`)];
   }
@@ -125,7 +166,7 @@ function peerProblems(member: MemberFact, facts: ClusterFacts): Problem[] {
     return [{ ...nodeProblem('nodeRejected', id, text, fix ?? 'check the logs of both nodes'), refusalCode: code }];
   }
   const until = hasTwoVoters(facts) && facts.sum.served === 0 ? ' (no writes are accepted until then)' : '';
-  const fix = `${start}${until}; if it is running, check network connectivity to ${address ?? id}${removalAdvice(member, facts)}`;
+  const fix = `${start}${until}; ${orConnect}${removalAdvice(member, facts)}`;
   return [nodeProblem('nodeDown', id, downText(member, facts), fix)];
 }
 
@@ -185,11 +226,15 @@ function removalAdvice({ id }: MemberFact, facts: ClusterFacts): string {
 }
 
 /** `n2 down since 14:03:07Z · 85 shards failed over in 0.6 s · 2 of 3 replicas` */
-function downText({ id, sinceMs }: MemberFact, { report, shards, goal }: ClusterFacts): string {
+function downText(member: MemberFact, facts: ClusterFacts): string {
+  const { id, sinceMs } = member;
+  const { report, shards, goal } = facts;
   const parts = [
-    sinceMs === null
-      ? `${id} has not been seen since this node started at ${formatMoment(report.self.startedMs, report.nowMs)}`
-      : `${id} down since ${formatMoment(sinceMs, report.nowMs)}`,
+    member.isRunning
+      ? `${id} is running, but has no link`
+      : sinceMs === null
+        ? `${id} has not been seen since this node started at ${formatMoment(report.self.startedMs, report.nowMs)}`
+        : `${id} ${absenceOf(member, facts)} since ${formatMoment(sinceMs, report.nowMs)}`,
   ];
   const failover = report.takeovers.find(({ node }) => node === id);
   if (failover !== undefined && failover.shards > 0) {
@@ -208,29 +253,24 @@ function downText({ id, sinceMs }: MemberFact, { report, shards, goal }: Cluster
   return parts.join(' · ');
 }
 
-/** Any node but a witness can run the promotion: it finds the best replicas wherever they are. */
-function promotionAdvice({ members }: ClusterFacts): string {
-  const survivors = members.filter(({ alive, isWitness }) => alive && !isWitness);
-  const [first] = survivors;
-  if (first === undefined) return 'If their disks are lost, so is the data: a witness stores none';
-  const where = survivors.some(({ isSelf }) => isSelf) ? '' : ` on ${first.id}`;
-  return `If they are permanently lost, run "ringpost promote"${where}`;
-}
-
 function shardProblems(facts: ClusterFacts): Problem[] {
   const { shards, metadata, sum, members, report } = facts;
   const found: Problem[] = [];
+  // A node that has never had a link knows no voters, and `mapUnknown` says why.
+  if (report.map === null && votersOf([...shards, metadata]).length === 0) return found;
   const inState = (state: ShardFact['state']): readonly ShardFact[] => shards.filter((shard) => shard.state === state);
   const downVoters = (group: readonly ShardFact[]): NodeId[] =>
     votersOf(group).filter((node) => !members.some(({ id, alive }) => id === node && alive));
   const stopped = inState('stopped');
   if (stopped.length > 0) {
+    const wait = `${quorumFix(facts, votersOf(stopped))}; writes are deferred in the meantime, and no data is lost`;
+    const promotion = promotionAdvice(facts, downVoters(stopped));
     found.push({
       code: 'shardsStopped',
       nodes: downVoters(stopped),
       shards: numbersOf(stopped),
       text: `${shardsAre(stopped.length)} stopped: too few replicas are reachable for a quorum`,
-      cure: `${restoreQuorum(stopped)}; writes are deferred in the meantime, and no data is lost. ${promotionAdvice(facts)}`,
+      cure: promotion === null ? wait : `${wait}. ${promotion}`,
     });
   }
   const leaderless = inState('leaderless');
@@ -240,7 +280,7 @@ function shardProblems(facts: ClusterFacts): Problem[] {
       nodes: downVoters(leaderless),
       shards: numbersOf(leaderless),
       text: `${shardsAre(leaderless.length)} without a leader`,
-      cure: 'wait a second for the election; if this persists, check the logs of the nodes',
+      cure: `wait a second for the election; if this persists, ${networkFix(facts) ?? 'check the logs of the nodes'}`,
     });
   }
   const damaged = inState('damaged');
@@ -262,7 +302,7 @@ function shardProblems(facts: ClusterFacts): Problem[] {
       nodes,
       shards: numbersOf(single),
       text: `the newest data of ${formatPlural(single.length, 'shard')} may be stored only on ${names} (${rangesOf(numbersOf(single))})`,
-      cure: `start the other node so that it can catch up; until then, losing the disk of ${names} loses that data`,
+      cure: `${networkFix(facts) ?? 'start the other node so that it can catch up'}; until then, losing the disk of ${names} loses that data`,
     });
   }
   if (!metadata.isServed) {
@@ -271,7 +311,7 @@ function shardProblems(facts: ClusterFacts): Problem[] {
       nodes: downVoters([metadata]),
       shards: [metadata.shard],
       text: `the metadata shard has no leader: ${sum.served > 0 ? 'writes are still accepted, but ' : ''}nodes cannot join or change address`,
-      cure: restoreQuorum([metadata]),
+      cure: quorumFix(facts, votersOf([metadata])),
     });
   }
   return found;
@@ -280,9 +320,7 @@ function shardProblems(facts: ClusterFacts): Problem[] {
 const shardsAre = (count: number): string => `${formatPlural(count, 'shard')} ${count === 1 ? 'is' : 'are'}`;
 const numbersOf = (shards: readonly ShardFact[]): number[] => shards.map(({ shard }) => shard);
 const votersOf = (shards: readonly ShardFact[]): NodeId[] =>
-  [...new Set(shards.flatMap(({ voters }) => voters ?? []))].sort();
-const restoreQuorum = (shards: readonly ShardFact[]): string =>
-  `start enough of ${votersOf(shards).join(', ') || 'the other nodes'} to restore quorum`;
+  [...new Set(shards.flatMap((shard) => likelyVoters(shard) ?? []))].sort();
 const hasTwoVoters = ({ members }: ClusterFacts): boolean => members.filter(isVoter).length === 2;
 
 /** Zones whose loss would stop shards. Checked only if the nodes are in at least two zones. */
@@ -335,8 +373,13 @@ function clockProblems({ members }: ClusterFacts): Problem[] {
 
 /** Recently rejected connections and frames, except those already reported as `nodeRejected`. */
 function rejectionProblems({ report, members }: ClusterFacts): Problem[] {
-  const reported = new Set<string>(members.filter(({ lastRefusal }) => lastRefusal !== null).map(({ id }) => id));
-  const recent = report.refusals.filter(({ atMs, from }) => report.nowMs - atMs <= refusalMsMax && !reported.has(from));
+  const rejected = members.filter(
+    ({ lastRefusal, alive, isReachable }) => lastRefusal !== null && alive === isReachable,
+  );
+  const reported = new Set<string>(rejected.map(({ id }) => id));
+  const recent = report.refusals.filter(
+    ({ atMs, from, code }) => report.nowMs - atMs <= refusalMsMax && !reported.has(from) && code !== 'formerCluster',
+  );
   return recent.slice(0, refusalsShownMax).map(({ atMs, from, code, text, fix, count }): Problem => {
     const times = count === 1 ? '' : ` · ${formatCount(count)} times`;
     return {

@@ -10,6 +10,7 @@ import type { AcmeStatus } from '../../../runtime/node/certificates-port.ts';
 import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import type { PeerStatus } from '../../membership/liveness/peer-state.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
+import type { ContactView } from '../../mesh/contact.ts';
 import type { Role } from '../../raft/protocol.ts';
 import type { StandbyReport } from '../../standby/standby-report.ts';
 
@@ -64,6 +65,8 @@ export interface TransferReport {
   readonly owed: readonly (readonly [shard: number, to: NodeId, references: number | null])[];
   /** The mean in this node's store. */
   readonly bytesPerReference: number;
+  /** The time since any snapshot has advanced. Absent from nodes before version 0.4.0. */
+  readonly idleMs?: number;
 }
 
 export interface NodeSurvey {
@@ -88,11 +91,20 @@ export interface NodeHealth {
   readonly damagedShards: readonly number[];
   /** Peers that it does not hear from. */
   readonly unreachable: readonly NodeId[];
+  /** Absent from nodes before version 0.4.0. */
+  readonly links?: NodeLinks;
   /** Absent unless the node is a standby. */
   readonly standby?: StandbyReport;
   readonly transfer?: TransferReport;
   /** Absent from nodes before version 0.3.0. */
   readonly space?: SpaceReport;
+}
+
+export interface NodeLinks {
+  /** Peers that answer its pings. */
+  readonly reached: readonly NodeId[];
+  /** What it knows about the others. */
+  readonly contacts: readonly (ContactView & { readonly node: NodeId })[];
 }
 
 export interface SpaceReport {
@@ -140,6 +152,8 @@ export interface PeerReport {
   readonly repairInMs?: number | null;
   /** The last time a link with it was refused, by either side; gone once a link is up. */
   readonly refusal: Pick<RefusalReport, 'atMs' | 'code' | 'text' | 'fix'> | null;
+  /** Absent while it is linked, and from nodes before version 0.4.0. */
+  readonly contact?: ContactView;
 }
 
 export interface GroupReport {

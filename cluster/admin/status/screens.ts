@@ -8,7 +8,15 @@ import type { ClusterHealth } from '../../../runtime/node/cluster-port.ts';
 import { layoutOf } from '../../membership/metadata/layout.ts';
 import { standbyLines, standbyStatusOf } from '../standby/standby-status.ts';
 import type { ClusterReport } from './report.ts';
-import { type ClusterFacts, factsOf, isInCluster, type MemberFact, type ShardFact, type ShardState } from './facts.ts';
+import {
+  absenceOf,
+  type ClusterFacts,
+  factsOf,
+  isInCluster,
+  type MemberFact,
+  type ShardFact,
+  type ShardState,
+} from './facts.ts';
 import { ordinalOf } from '../../mesh/generation.ts';
 import { faultToleranceOf, replicationProgress, toleranceLines } from './fault-tolerance.ts';
 import { formatMoment, formatSpan, rangesOf } from './format.ts';
@@ -32,7 +40,7 @@ function healthOf(facts: ClusterFacts, problems: readonly Problem[]): ClusterHea
     faultTolerance: faultToleranceOf(facts),
     nodeCounts: nodeCountsOf(facts),
     goal,
-    transfers: transfersOf(facts.report),
+    transfers: transfersOf(facts),
     shards: {
       ...sum,
       byReplicas: sum.copies,
@@ -108,7 +116,7 @@ export function statusScreen(report: ClusterReport): string {
     ...memberLines(facts),
     `  shards    ${shardsLine(facts)}`,
     ...(growth === null ? [] : [`  progress  ${growth}`]),
-    ...transferLines(report).map((line) => `  transfer  ${line}`),
+    ...transferLines(facts).map((line) => `  transfer  ${line}`),
     `  metadata  ${metadata.leader === null ? 'no leader' : `led by ${metadata.leader}`} · voters ${listOf(metadata.voters)}`,
     ...regionLines(facts),
     ...standbyLines(report),
@@ -130,7 +138,7 @@ export function clusterSummary(report: ClusterReport) {
   const lines = [
     `${aliveOf(facts)} · ${shardsLine(facts)}`,
     ...(growth === null ? [] : [growth]),
-    ...transferLines(report),
+    ...transferLines(facts),
     ...(facts.members.filter(isInCluster).length > 2 ? [] : toleranceLines(facts).slice(0, 1)),
     ...olderNodeLines(facts),
   ];
@@ -205,7 +213,7 @@ export function membersScreen(facts: ClusterFacts): string {
   const rows = facts.members.map((member): string[] => [
     member.id,
     member.isStandby && member.state === 'member' ? 'standby' : member.state,
-    statusCell(member, nowMs),
+    statusCell(member, facts),
     member.address ?? '-',
     ...(hasRegions ? [member.region || '-'] : []),
     member.zone || '-',
@@ -267,12 +275,12 @@ function replicasCell({ isWitness, isStandby, keepsMail, replicas, catchingUp }:
   return catchingUp === 0 ? current : `${current} · catching up ${formatCount(catchingUp)}`;
 }
 
-function memberLines({ members, report }: ClusterFacts): string[] {
-  const rows = members
+function memberLines(facts: ClusterFacts): string[] {
+  const rows = facts.members
     .filter(isInCluster)
     .map((member) => [
       member.id,
-      member.isSelf ? 'this node' : statusCell(member, report.nowMs),
+      member.isSelf ? 'this node' : statusCell(member, facts),
       member.address ?? '-',
       `leads ${formatCount(member.leads)}`,
       replicasCell(member),
@@ -280,12 +288,14 @@ function memberLines({ members, report }: ClusterFacts): string[] {
   return tableOf(null, rows, ['left', 'left', 'left', 'left', 'left']).map((line) => `  ${line}`);
 }
 
-function statusCell({ alive, state, sinceMs, isSelf }: MemberFact, nowMs: number): string {
+function statusCell(member: MemberFact, facts: ClusterFacts): string {
+  const { alive, state, sinceMs, isSelf, isReachable, isRunning } = member;
   if (isSelf) return 'up';
+  if (isRunning && !isReachable) return alive ? 'up, no direct link' : 'running, no link';
   if (state === 'admitted') return 'not started yet';
   if (state === 'removed') return '-';
-  const since = sinceMs === null ? '' : ` since ${formatMoment(sinceMs, nowMs)}`;
-  return alive ? `up${since}` : sinceMs === null ? 'not seen' : `down${since}`;
+  const since = sinceMs === null ? '' : ` since ${formatMoment(sinceMs, facts.report.nowMs)}`;
+  return alive ? `up${since}` : sinceMs === null ? 'not seen' : `${absenceOf(member, facts)}${since}`;
 }
 
 function clockOf({ clockAheadMs, isSelf }: MemberFact): string {

@@ -191,6 +191,7 @@ export class StatusReporter {
         isLinked: link?.isLinked ?? false,
         address: link?.address ?? null,
         refusal: refusal === null ? null : { atMs: refusal.atMs, code: refusal.code, ...messageOf(refusal) },
+        ...(link === undefined || link.isLinked ? {} : { contact: link.contact }),
       };
     });
   }

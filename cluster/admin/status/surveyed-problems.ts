@@ -47,7 +47,7 @@ const asProblems = (found: readonly ClusterProblem[] = []): Problem[] =>
 
 function findings(facts: ClusterFacts): Problem[] {
   const up = facts.members.filter((member) => member.alive && (member.isSelf || isInCluster(member)));
-  const found = up.flatMap((member) => memberProblems(member, up, facts));
+  const found = up.flatMap((member) => memberProblems(member, facts));
   return [...found.map((problem) => withRebalanceFix(problem, facts)), ...deadLetterProblems(facts)];
 }
 
@@ -61,14 +61,23 @@ function withRebalanceFix(problem: Problem, { report, shards }: ClusterFacts): P
   return isAwaited ? { ...problem, cure: `${problem.cure}; ${fix}` } : problem;
 }
 
-function memberProblems(member: MemberFact, up: readonly MemberFact[], { report }: ClusterFacts): Problem[] {
+function memberProblems(member: MemberFact, { report }: ClusterFacts): Problem[] {
   const { id, address, isSelf } = member;
   const survey = report.surveys?.find(({ node }) => node === id);
   const health = survey?.health ?? null;
   const found: Problem[] = [];
   if (survey?.hasAnswered === false) {
     const fix = `try again; if this persists, run "ringpost status" on ${id}, and check its log, its load and network connectivity to ${address ?? id}`;
-    found.push(nodeProblem('nodeUnanswered', id, `${id} is up but did not report its state in time`, fix));
+    found.push(
+      member.isReachable
+        ? nodeProblem('nodeUnanswered', id, `${id} is up but did not report its state in time`, fix)
+        : nodeProblem(
+            'nodeUnanswered',
+            id,
+            `${id} is up, but its state could not be read through the other nodes`,
+            `run "ringpost status" on ${id}`,
+          ),
+    );
   }
   if (health === null) {
     // The cluster map has this fact too, but a few seconds later and without figures.
@@ -82,11 +91,11 @@ function memberProblems(member: MemberFact, up: readonly MemberFact[], { report 
     found.push({ code, nodes: [id], shards: [], text: `${id}: ${what}`, cure: `on ${id}, ${cure}` });
   }
   // The report has these facts about this node, and `problems.ts` shows them.
-  return isSelf ? found : [...found, ...peerClusterProblems(id, health, up)];
+  return isSelf ? found : [...found, ...peerClusterProblems(id, health)];
 }
 
-function peerClusterProblems(id: NodeId, health: NodeHealth, up: readonly MemberFact[]): Problem[] {
-  const { mesh, damagedShards, unreachable } = health;
+function peerClusterProblems(id: NodeId, health: NodeHealth): Problem[] {
+  const { mesh, damagedShards } = health;
   const found: Problem[] = [];
   if (mesh !== null) {
     const text = `other nodes cannot connect to ${id}: ${clauseOf(mesh.text, mesh.fix)}`;
@@ -96,17 +105,6 @@ function peerClusterProblems(id: NodeId, health: NodeHealth, up: readonly Member
     const text = `${id} has corrupt replicas of ${formatPlural(damagedShards.length, 'shard')}`;
     const fix = `check the disk of ${id}; the replicas are rebuilt from the other nodes automatically`;
     found.push({ ...nodeProblem('shardsDamaged', id, text, fix), shards: damagedShards });
-  }
-  const lost = up.filter((other) => unreachable.includes(other.id));
-  if (lost.length > 0) {
-    const addresses = lost.map((other) => `${other.id} (${other.address ?? 'address unknown'})`).join(', ');
-    found.push({
-      code: 'linkDown',
-      nodes: [id, ...lost.map((other) => other.id)],
-      shards: [],
-      text: `${id} cannot reach ${lost.map((other) => other.id).join(', ')}`,
-      cure: `check network connectivity from ${id} to ${addresses}`,
-    });
   }
   return found;
 }

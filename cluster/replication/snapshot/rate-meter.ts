@@ -24,6 +24,11 @@ export class RateMeter {
     this.#lastMs = nowMs;
   }
 
+  /** Infinite before the first amount. */
+  get idleMs(): number {
+    return this.#clock.monotonicMs() - this.#lastMs;
+  }
+
   get perSecond(): number {
     const nowMs = this.#clock.monotonicMs();
     const spanMs = decayMs * (1 - Math.exp((this.#startMs - nowMs) / decayMs));

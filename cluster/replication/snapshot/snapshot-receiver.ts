@@ -84,6 +84,12 @@ export class SnapshotReceiver {
     return { bytesPerSecond: this.#o.pace.receivedBytes.perSecond, referencesPerSecond: this.#references.perSecond };
   }
 
+  /** The time since any snapshot has begun or advanced. A wait for the rate limit counts as progress. */
+  get idleMs(): number {
+    const { clock, pace } = this.#o;
+    return pace.waitMs > 0 ? 0 : Math.min(clock.monotonicMs() - this.#advancedMs, pace.receivedBytes.idleMs);
+  }
+
   get underWay(): number {
     return this.#jobs.size;
   }

@@ -16,6 +16,7 @@ import { regionMutants } from './region-mutants.ts';
 import { scenarioMutants } from './scenario-mutants.ts';
 import { sieveMutants } from './sieve-mutants.ts';
 import { snapshotMutants } from './snapshot-mutants.ts';
+import { statusMutants } from './status-mutants.ts';
 import { tieringMutants } from './tiering-mutants.ts';
 import { clockMutants } from './clock-mutants.ts';
 
@@ -473,6 +474,7 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
   ...regionMutants,
   ...sieveMutants,
   ...snapshotMutants,
+  ...statusMutants,
   ...tieringMutants,
   ...peopleMutants,
   ...scenarioMutants,

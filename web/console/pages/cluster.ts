@@ -102,6 +102,8 @@ function regionLosses({ regions }: ClusterStatus): ComponentChildren {
 }
 
 function stateOf(node: Member, isUnfit: boolean): readonly [string, Tone] {
+  if (node.isRunning && !node.isReachable)
+    return node.alive ? ['Up, no direct link', 'warning'] : ['Running, no link', 'bad'];
   if (node.state === 'admitted') return ['Not started', 'neutral'];
   if (!node.alive) return ['Down', 'bad'];
   if (node.state === 'leaving') return ['Leaving', 'warning'];
@@ -131,14 +133,17 @@ function nodeCard(node: Member, status: ClusterStatus, onDrain: (() => void) | n
       h('h2', null, id),
       h(Badge, { tone }, state),
       h('small', { class: 'muted' }, [role, node.isSelf && 'serves this page'].filter(Boolean).join(', ')),
-      onDrain && node.alive && h(Button, { isSmall: true, label: `${action} ${id}`, onClick }, action),
+      onDrain && node.isReachable && h(Button, { isSmall: true, label: `${action} ${id}`, onClick }, action),
     ),
     h(Facts, {
       facts: [
         ['Leads', formatCount(node.leads, 'shard')],
         ['Replicas', formatNumber(node.replicas)],
         ['Load', node.load === null ? null : `${node.load}%`],
-        [node.alive ? 'Came up' : 'Went down', node.since && h(Time, { at: node.since })],
+        [
+          node.isReachable ? 'Came up' : node.isRunning ? 'Link lost' : 'Went down',
+          node.since && h(Time, { at: node.since }),
+        ],
         ['Address', node.address],
         ['Region', node.region || null],
         ['Zone', node.zone || null],

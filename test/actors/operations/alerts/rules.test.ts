@@ -136,6 +136,14 @@ void test('the alerts about a node do not resolve because it dies', async () => 
   assert.deepEqual(fired.sort(), ['firing NoSpareReplica', 'firing NodeDown n3']);
 });
 
+void test('a missing link or a closed port fires LinkDown, and not NodeDown', async () => {
+  for (const code of ['linkDown', 'nodeUnreachable', 'formerCluster']) {
+    const world = await World.of(3);
+    world.problems = [problem(code, 'n3')];
+    assert.deepEqual(await after(world, 6, {}), ['firing LinkDown'], code);
+  }
+});
+
 void test('StandbyLag fires at its threshold, and resolves below half of it', async () => {
   const world = await World.of(3);
   const withLag = (lagMs: number): Promise<string[]> => {

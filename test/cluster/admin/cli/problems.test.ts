@@ -8,6 +8,7 @@ import {
   toleranceLines,
 } from '../../../../cluster/admin/status/fault-tolerance.ts';
 import { formatSpan } from '../../../../cluster/admin/status/format.ts';
+import { linkRefusals } from '../../../../cluster/mesh/codes.ts';
 import { explained } from '../../../../runtime/base/errors.ts';
 import { problemsOf } from '../../../../cluster/admin/status/problems.ts';
 import type { ClusterReport } from '../../../../cluster/admin/status/report.ts';
@@ -147,7 +148,7 @@ void test('a node that reaches none of several others says what that means', () 
     leader: (shard) => (shard < 2 ? null : 'n1'),
   });
   assert.equal(texts(some)[0], 'n1 cannot reach any other node, so 2 shards are stopped');
-  assert.match(fixes(some), /n2 \(n2\.example\.net:2580\), n3 \(n3\.example\.net:2580\)/);
+  assert.match(fixes(some), /n2 at n2\.example\.net:2580, n3 at n3\.example\.net:2580/);
   assert.equal(codes(some)[0], 'nodeIsolated n1');
 });
 
@@ -162,6 +163,29 @@ void test('a majority that is alive and has no leader yet waits for its election
 void test('a node that joined and was not started is told apart from a dead one', () => {
   const report = sample({ nodes: 'n1 n2', admitted: 'n3' });
   assert.deepEqual(codes(report), ['nodeNotStarted n3']);
+});
+
+const knocking = { isRunning: true, outbound: null, inbound: { cause: 'timedOut', address: 'n2.nat:2580' } } as const;
+
+void test('a node that has joined and never had a link names its closed port, and does not advise promote', () => {
+  const own = { nodes: 'n2 n1', dead: 'n1', leader: () => null, group: () => ({ voters: [] }) };
+  const rest = { map: null, placement: null };
+  const report = sample({ ...own, rest, peer: () => ({ contact: knocking }) });
+  assert.deepEqual(codes(report), ['nodeUnreachable n1', 'mapUnknown n2']);
+  assert.equal(texts(report)[0], 'n1 is running, but n1 cannot connect to n2 at n2.nat:2580: connection timed out');
+
+  const outbound = { cause: 'unresolved', address: 'n1.typo:2580' } as const;
+  const blind = sample({ ...own, rest, peer: () => ({ contact: { isRunning: false, outbound, inbound: null } }) });
+  assert.match(texts(blind).join(), /cannot connect to n1 at n1\.typo:2580 \(the name does not resolve\)$/);
+  assert.doesNotMatch(fixes(report) + fixes(blind), /promote/);
+});
+
+void test('a single node that members of another cluster look for is not healthy', () => {
+  const refusal = { ...linkRefusals.formerCluster('n2', 'cl0'), from: '192.0.2.2', count: 3 };
+  const seen = (nodes: string, agoMs: number) =>
+    sample({ nodes, rest: { refusals: [{ ...refusal, atMs: nowMs - agoMs }] } });
+  assert.deepEqual(codes(seen('n1', 5_000)), ['formerCluster n1']);
+  assert.deepEqual([codes(seen('n1', 90_000)), codes(seen('n1 n2 n3', 5_000))], [[], []]);
 });
 
 const rejecting = (message: { text: string; fix?: string }) => {

@@ -35,8 +35,29 @@ const codesOf = (report: ClusterReport): string[] =>
 
 void test('healthy nodes have no problems, and a node that is down is not asked', async () => {
   assert.deepEqual(codesOf(await surveyed({})), []);
-  const report = await surveyed({ 'n3 nodeHealth': new Error('asked') }, sample({ nodes: 'n1 n2 n3', dead: 'n3' }));
+  const answers = { 'n2 nodeHealth': { ...healthy, unreachable: ['n3'] }, 'n3 nodeHealth': new Error('asked') };
+  const report = await surveyed(answers, sample({ nodes: 'n1 n2 n3', dead: 'n3' }));
   assert.deepEqual(codesOf(report), ['nodeDown n3']);
+});
+
+void test('a node that fails while it is asked through another is down, not cut off', async () => {
+  const own = sample({ nodes: 'n1 n2 n3', dead: 'n3' });
+  let unreachable: string[] = [];
+  const ask = (node: string, topic: string): Promise<unknown> => {
+    if (topic === 'nodeHealth') return Promise.resolve({ ...healthy, unreachable: node === 'n2' ? unreachable : [] });
+    if (topic !== 'statusRelay') return Promise.resolve([]);
+    unreachable = ['n3'];
+    return Promise.reject(notReached());
+  };
+  assert.deepEqual(codesOf(await mergedReport(own, { ask, clock: new FakeClock(), waitMs: () => waitMs })), [
+    'nodeDown n3',
+  ]);
+});
+
+void test('a node behind one of 0.3.0, which relays nothing, is up and leads its shards', async () => {
+  const own = sample({ nodes: 'n1 n2 n3', dead: 'n3', leader: (shard) => (shard % 2 === 0 ? 'n1' : null) });
+  const report = await surveyed({ 'n2 statusRelay': topicUnknown('statusRelay') }, own);
+  assert.deepEqual(codesOf(report), ['linkDown n1 n3', 'nodeUnanswered n3']);
 });
 
 void test("a node's own problem is shown with its name, even if the code is unknown here", async () => {
@@ -57,8 +78,8 @@ void test("a peer's corrupt replicas, lost links, mesh listener and reason not t
     unreachable: ids('n3 n9'),
   };
   const report = await surveyed({ 'n2 nodeHealth': health });
-  assert.deepEqual(codesOf(report), ['nodeUnfit n2', 'meshUnavailable n2', 'shardsDamaged n2', 'linkDown n2 n3']);
-  assert.equal(statusJson(report).problems[0]?.cure, 'on n2, run "ringpost undrain"');
+  assert.deepEqual(codesOf(report), ['linkDown n2 n3', 'nodeUnfit n2', 'meshUnavailable n2', 'shardsDamaged n2']);
+  assert.equal(statusJson(report).problems[1]?.cure, 'on n2, run "ringpost undrain"');
 });
 
 void test('dead letters of all nodes are added up', async () => {
