@@ -8,7 +8,7 @@
  * Leaves to others: topics about a single node.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
-import { errorData, OperationError } from '../../runtime/base/errors.ts';
+import { OperationError } from '../../runtime/base/errors.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
 import { sleep } from '../../runtime/base/waiting.ts';
 import { pack, unpack } from '../../runtime/codec/codec.ts';
@@ -60,6 +60,9 @@ const atLeader: ReadonlySet<string> = new Set([
   'indexRequest',
   'actorSize',
   'actorPage',
+  'pauseActor',
+  'resumeActor',
+  'cancelWork',
 ]);
 
 export class ScatterGather {
@@ -220,7 +223,7 @@ export class ScatterGather {
         reply({ outcome: { ok: true, answer }, hint: null, doubt: 'none' }, 'bulk');
       },
       (error: unknown) => {
-        reply(refusal(errorData(error)));
+        reply(refusal(error));
         // A bug, which must not pass unseen. A bad place of the disk is none.
         if (!(error instanceof OperationError || error instanceof CorruptRowError)) throw error;
       },

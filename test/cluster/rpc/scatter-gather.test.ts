@@ -100,6 +100,17 @@ void test('dead letters of all nodes are one list; what is done with one is done
   });
 });
 
+void test("the leader's refusal reaches the node that asked", async () => {
+  const world = threeNodes();
+  world.nodes[1]!.answers.set('retryDeadLetter', () => {
+    throw refused('noSuchDeadLetter', 'Dead letter 1.8 does not exist.');
+  });
+  await assert.rejects(world.until(world.nodes[2]!.gathering.inspect('retryDeadLetter', { shard: 1, index: 8 })), {
+    code: 'noSuchDeadLetter',
+    transient: false,
+  });
+});
+
 void test('a list that would lack shards fails, with who is missing; a story is told as far as it is known', async () => {
   const world = threeNodes();
   world.mesh.stall('n2', 'n1');
