@@ -148,6 +148,20 @@ function end(turn: ActorTurn, id: string, row: EffectRow, outcome: EffectOutcome
   return { kind: `${'error' in outcome ? 'failure' : 'result'} of ${name}`, step: 'deliver', id, name, input, outcome };
 }
 
+/** The outcome of an attempt that began before a pause is stored. Its handler waits, as a notice. */
+export const runsWhilePaused = (step: EffectStep): boolean =>
+  step.step === 'retry' || (step.step === 'end' && step.asNotice);
+
+export function nextEffect(view: Pick<View, 'range'>, after: string | null): { id: string; name: string } | undefined {
+  const [row] = view.range<EffectRow>({ prefix: [stateTable], limit: 1, ...(after && { from: [stateTable, after] }) });
+  return row && { id: row.key[1] as string, name: row.value.name };
+}
+
+/** Runs no failure handler, which could start the effect again. The outcome of a running attempt is ignored. */
+export function cancelEffect(turn: ActorTurn, id: string, error: ErrorData): void {
+  end(turn, id, turn.get<EffectRow>([stateTable, id])!, { error });
+}
+
 export interface PendingEffect extends Pick<EffectRow, 'name' | 'attempts' | 'retryAtMs' | 'lastError'> {
   readonly idempotencyKey: string;
   readonly state: 'ready' | 'running' | 'waiting';

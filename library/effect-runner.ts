@@ -28,7 +28,7 @@ import { decodeValue, encodeValue } from './values.ts';
 export interface EffectRunnerOptions {
   readonly kinds: readonly ActorKind[];
   readonly node: NodeId;
-  readonly engine: Pick<Engine, 'watchAnnounced' | 'watchServed'>;
+  readonly engine: Pick<Engine, 'watchAnnounced' | 'watchServed' | 'isPaused'>;
   readonly router: Asked;
   readonly store: ReadableStore;
   readonly shardCount: number;
@@ -140,11 +140,13 @@ export class EffectRunner {
   #schedule(queue: Queue): void {
     if (queue.isScheduled || !this.#mayStart(queue)) return;
 
+    const isPaused = (shard: ShardId, key: string): boolean =>
+      this.#o.engine.isPaused(shard, { kind: queue.kind, key });
     queue.isScheduled = true;
     this.#o.clock.soon(() => {
       try {
         for (let left = checksAtOnce; left > 0 && this.#mayStart(queue); left--) {
-          const found = queue.ready.next(queue.active);
+          const found = queue.ready.next(queue.active, isPaused);
           if (found !== null) this.#start({ ...found, queue });
         }
       } catch (err) {

@@ -1,6 +1,7 @@
 /** Adapts the actor kinds of an application to the engine, which runs them like its own. */
 import { kindsMax } from '../cluster/membership/metadata/features.ts';
 import type { ActorKind as EngineKind, View as EngineView } from '../runtime/actor/actor.ts';
+import type { KindControl } from '../runtime/actor/control/protocol.ts';
 import type { ActorTurn as EngineTurn } from '../runtime/actor/turn.ts';
 import { type ErrorData, OperationError } from '../runtime/base/errors.ts';
 import { type Role, tableOfRole } from './arguments.ts';
@@ -8,21 +9,42 @@ import { cleanupTimer, removeOldIds, runOnce } from './caller-ids.ts';
 import { badArgument, badDefinition, handlerMissing } from './codes.ts';
 import { defineActor } from './define-actor.ts';
 import {
+  cancelEffect,
   type Delivery,
   effectIndex,
   type EffectMessage,
   effectTimerFired,
   effectTimerPrefix,
+  nextEffect,
+  runsWhilePaused,
   takeEffectStep,
 } from './effect-rows.ts';
 import { actorErrorOf } from './errors.ts';
 import { requireReserve, requireSpace } from './full-store.ts';
-import { HandlerRun, HandlerTurn, HandlerView, type Message, ownTimerName, takeTimerPayload } from './handler-turn.ts';
+import {
+  HandlerRun,
+  HandlerTurn,
+  HandlerView,
+  type Message,
+  ownTimerName,
+  putTimerPayload,
+  takeTimerPayload,
+} from './handler-turn.ts';
 import type { ActorKind, EffectFailure, Turn, View } from './actor-types.ts';
 import { decodeValue, type Encoded, encodedBytes } from './values.ts';
 
 /** The engine caches up to 48,000 rows, so they take about 200 MB at most. */
 const cachedBytesMax = 4 * 1024;
+
+const control: KindControl = {
+  whilePaused: (command: Message | EffectMessage) => ('step' in command && runsWhilePaused(command) ? command : null),
+  timerName: (stored) =>
+    stored === cleanupTimer || stored.startsWith(effectTimerPrefix) ? null : ownTimerName(stored),
+  takeTimer: takeTimerPayload,
+  restoreTimer: putTimerPayload,
+  nextEffect,
+  cancelEffect,
+};
 
 /** Checks the `kinds` option, and returns the engine's kinds by name. @throws {ActorError} */
 export function engineKindsOf(kinds: readonly ActorKind[]): ReadonlyMap<string, EngineKind> {
@@ -72,6 +94,7 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
 
   return {
     kind: kind.name,
+    control,
     ...(kind.effects && { indexedRows: effectIndex }),
     // The version of the library's format. Each row holds the application's version.
     rowVersion: 1,

@@ -72,6 +72,10 @@ export function takeTimerPayload(turn: EngineTurn, storedName: string): Encoded 
   return row?.[0] ?? '';
 }
 
+export function putTimerPayload(turn: EngineTurn, storedName: string, payload: Encoded): void {
+  if (payload !== '') turn.put([payloadTable, storedName], [payload]);
+}
+
 let running: HandlerRun | null = null;
 
 /** A call from a handler would re-enter the engine, and would take effect even if the turn did not. */
@@ -309,7 +313,7 @@ export class HandlerTurn extends HandlerView implements EffectTurn {
       const encoded = encodeValue(payload, 'payload');
       this.#spend(keyBytes([name]) + encodedBytes(encoded));
       this.#turn.newFeature = 'Timer payloads';
-      this.#turn.put([payloadTable, storedTimerName(name)], [encoded]);
+      putTimerPayload(this.#turn, storedTimerName(name), encoded);
     });
   }
 

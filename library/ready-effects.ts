@@ -44,14 +44,14 @@ export class ReadyEffects {
   }
 
   /** Checks one actor. Call it only while `mayHaveMore`. @param taken the IDs to skip */
-  next(taken: ReadonlySet<string>): ReadyEffect | null {
+  next(taken: ReadonlySet<string>, isPaused: (shard: ShardId, actorKey: string) => boolean): ReadyEffect | null {
     const [shard, pass] = this.#passes.entries().next().value!;
     this.#passes.delete(shard);
     if (!this.#serves(shard)) return null;
 
     const actorKey = this.#nextActor(shard, pass);
     if (pass.rest !== null || pass.mustRepeat) this.#passes.set(shard, pass);
-    if (actorKey === null) return null;
+    if (actorKey === null || isPaused(shard, actorKey)) return null;
 
     const range = below(rowKey([keyspace.state, shard, this.#kind, actorKey, readyTable, this.#name]));
     for (const { key } of this.#store.range({ ...range, limit: taken.size + 1 })) {

@@ -6,6 +6,7 @@ export default {
   permissions: {
     'store.read': { summary: 'See the state of the store and the progress of its maintenance', roles: ['observer'] },
     'actors.read': { summary: 'List actors, and count their rows and timers' },
+    'actors.write': { summary: 'Pause and resume actors, and cancel their timers and notices' },
     'store.write': { summary: 'Compact the store' },
     'storeKey.write': {
       summary: 'Rotate the key of the encrypted store; a new key opens its disk',
@@ -14,7 +15,7 @@ export default {
   },
   words: {
     store: { task: 'storage', summary: 'Maintain the store of a node' },
-    actor: { task: 'storage', summary: 'Inspect actors' },
+    actor: { task: 'storage', summary: 'Inspect, pause and resume actors' },
   },
   commands: async () => [
     ...(await import('../../runtime/admin/store/store.ts')).storeCli,

@@ -38,6 +38,8 @@ export const gathered: ReadonlyMap<string, Gathered> = new Map<string, Gathered>
   ['findEvents', { needsAll: 'ifNothing', merge: mergeSubjects }],
   ['deadLetters', { needsAll: true, merge: mergeDeadLetters }],
   ['undeliveredNotices', { needsAll: true, merge: sharded }],
+  ['pausedActors', { needsAll: true, merge: sharded }],
+  ['busyActors', { needsAll: true, merge: sharded }],
   ['objectTotals', { needsAll: true, merge: sharded }],
 ]);
 const keyCharactersMax = 320;

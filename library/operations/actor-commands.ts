@@ -1,5 +1,6 @@
-/** `ringpost actor list | show` on a library node, with their endpoints. */
+/** `ringpost actor …` on a library node, with their endpoints. */
 import { z } from 'zod';
+import { actorControl } from '../../runtime/admin/actor-control.ts';
 import {
   actorArgs,
   actorArguments,
@@ -22,6 +23,7 @@ type Sections = Partial<Record<Section, { readonly items: readonly Item[]; reado
 const sections = ['rows', 'timers', 'effects'] as const;
 const shownCharactersMax = 200;
 const listing = actorListing(isApplicationKind, isApplicationKind);
+const control = actorControl(isApplicationKind);
 const cursor = z
   .string()
   .regex(/^(?:rows|timers|effects)\.(?:[\da-f]{2}){1,1100}$/, 'expected the cursor that the page before printed');
@@ -44,7 +46,7 @@ const actorShow = adminRow({
   },
 });
 
-export const actorsAdmin = [...listing.endpoints, actorShow];
+export const actorsAdmin = [...listing.endpoints, actorShow, ...control.endpoints];
 
 function brief(value: unknown): string {
   const json = JSON.stringify(value) ?? '';
@@ -100,4 +102,5 @@ export const actorsCli = [
         ...sections.flatMap((each) => sectionLines(each, actor[each])),
       ].join('\n'),
   }),
+  ...control.commands,
 ];

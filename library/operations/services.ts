@@ -35,7 +35,7 @@ interface Operations {
 }
 
 /** Every node has it, because any node may lead its shard. An application may have a kind with the server's name for it. */
-export const backupSchedule: ActorKind = { ...schedule, kind: 'ringpost.backup' };
+export const backupSchedule: ActorKind = { ...schedule, kind: 'ringpost.backup', control: { protects: 'actor' } };
 
 /** Runs on the leader of the shard. Only library nodes have it, so a mail server cannot return a row. */
 export const actorPage = coreMethod<PageRequest, ActorPage>('actorPage');

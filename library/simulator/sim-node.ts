@@ -29,7 +29,7 @@ import type { LogEvents } from './watched-log.ts';
 export interface SimNode {
   readonly store: ReadableStore;
   readonly log: ShardLog;
-  readonly engine: Pick<Engine, 'watchAnnounced' | 'watchServed'>;
+  readonly engine: Pick<Engine, 'watchAnnounced' | 'watchServed' | 'isPaused'>;
   readonly host: GroupHost;
   readonly cluster: Cluster;
   readonly tiering: Tiering;

@@ -19,6 +19,7 @@
  * `cluster/` decides which node runs an actor. `log.ts` defines how a write-set becomes durable.
  */
 import type { KeyPart } from '../store/keys.ts';
+import type { KindControl } from './control/protocol.ts';
 import type { CommandId, Copies } from './request.ts';
 import type { TimeRange } from '../base/time-range.ts';
 
@@ -222,6 +223,8 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
    * the same in every version of the program.
    */
   readonly indexedRows?: Readonly<Record<string, (row: never) => readonly string[]>>;
+  /** How an operator's pause and cancel treat the kind. */
+  readonly control?: KindControl;
   command(turn: Turn, command: P['command'], activation: A): unknown;
   query(view: View, query: P['query']): unknown;
   notice?(turn: Turn, notice: P['notice'], activation: A): void;

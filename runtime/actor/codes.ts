@@ -6,6 +6,19 @@ import type { SpaceLimit } from '../store/space-guard.ts';
 export const busy = (what: string): OperationError =>
   tryLater('busy', { problem: `Too many commands are queued for ${what}.`, fix: 'try again shortly.' });
 
+/** The text names no key, because it can reach an unauthenticated client. */
+export const actorPaused = (kind: string): OperationError =>
+  tryLater('actorPaused', {
+    problem: `An operator has paused this ${kind}. Nothing was changed.`,
+    fix: 'try again later. "ringpost status" shows the command that resumes it.',
+  });
+
+export const timerExists = (name: string): OperationError =>
+  refused('timerExists', {
+    problem: `The actor has set the timer ${JSON.stringify(name)} again.`,
+    fix: 'drop this dead letter, or retry it after that timer has fired.',
+  });
+
 export const deadlinePassed = (): OperationError =>
   tryLater('deadlinePassed', { problem: 'The command timed out before it started.', fix: 'try again.' });
 

@@ -17,7 +17,8 @@ import type { Activation } from './activation.ts';
 import type { Activations } from './activations.ts';
 import { Continue, ContinueAhead } from './actor.ts';
 import { ChainPacer } from './chain-pacer.ts';
-import { busy, commandSettled, deadlinePassed, isRowDamaged, notLeader, rowDamaged } from './codes.ts';
+import { actorPaused, busy, commandSettled, deadlinePassed, isRowDamaged, notLeader, rowDamaged } from './codes.ts';
+import type { Pauses } from './control/pauses.ts';
 import type { EngineReports } from './engine.ts';
 import type { ShardLog } from './log.ts';
 import type { CommandRequest, Outcome, Settle } from './request.ts';
@@ -38,6 +39,7 @@ export interface CommandsOptions {
   readonly clock: Clock;
   readonly limits: CommandLimits;
   readonly runner: TurnRunner;
+  readonly pauses: Pauses;
   readonly makeReady: (activation: Activation) => void;
   readonly prefer: (activation: Activation) => void;
   readonly reports: Pick<EngineReports, 'bug' | 'turn' | 'slow'>;
@@ -158,7 +160,13 @@ export class Commands {
       settle({ ok: false, error: commandSettled().data });
       return;
     }
-    this.#run(activation, state, request, request.command, settle, attempt);
+    const isPaused = this.#o.pauses.find(state.shard, request.kind, request.key)?.refusesCommands === true;
+    const command = isPaused ? activation.kind.control?.whilePaused?.(request.command) : request.command;
+    if (command == null) {
+      const refusal: Outcome = { ok: false, error: actorPaused(request.kind).data };
+      return this.#answerAfter(state, this.#o.log.lastIndex(state.shard), refusal, false, settle, undefined);
+    }
+    this.#run(activation, state, request, command, settle, attempt);
   }
 
   /** @param chain present in a continued turn */

@@ -4,8 +4,10 @@ import { type LogIndex, shardId } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activations } from './activations.ts';
-import { noNotices, notLeader } from './codes.ts';
+import { actorPaused, noNotices, notLeader } from './codes.ts';
+import type { Pauses } from './control/pauses.ts';
 import { deadLetterRemoval, droppedRow, findDeadLetter, isOver, type ListedDeadLetter } from './dead-letters.ts';
+import { isDeadTimer, restoreTimer } from './dead-timers.ts';
 import type { ShardLog } from './log.ts';
 import type { ShardState, ShardTable } from './shard-state.ts';
 import type { TurnRunner } from './turn-runner.ts';
@@ -16,6 +18,7 @@ export interface DeadLetterDeskOptions {
   readonly shards: ShardTable;
   readonly activations: Activations;
   readonly runner: TurnRunner;
+  readonly pauses: Pauses;
   /** Runs the work in a loop turn of the dispatcher. */
   readonly enqueue: (work: () => void) => void;
 }
@@ -32,13 +35,15 @@ export class DeadLetterAdmin {
   /** It stays when it fails again. */
   retry(shard: number, index: number): Promise<void> {
     return this.#on(shard, index, (letter) => {
-      const { activations, runner } = this.#o;
+      const { activations, runner, pauses } = this.#o;
       const { kind, key, notice } = letter.notice;
       const activation = activations.of(kind, key);
       const turn = runner.begin(activation, { kind: 'operator', id: 'deadLetter' }, letter.notice.trace);
-      if (activation.kind.notice === undefined) throw noNotices(kind);
+      if (pauses.find(activation.shard, kind, key)?.refusesCommands === true) throw actorPaused(kind);
       try {
-        activation.kind.notice(turn, notice, activation.volatile);
+        if (isDeadTimer(notice)) restoreTimer(activation.kind, turn, notice);
+        else if (activation.kind.notice === undefined) throw noNotices(kind);
+        else activation.kind.notice(turn, notice, activation.volatile);
         const removal = deadLetterRemoval(letter);
         turn.holds.push(...removal.holds);
         return runner.seal(activation, turn, { rows: () => removal.rows });

@@ -20,6 +20,12 @@ import { Announcements } from './announcements.ts';
 import { NoticeChannels } from './notice-channels.ts';
 import { stopping, storageFull } from './codes.ts';
 import { Commands, ledElsewhere } from './commands.ts';
+import type { ActorControl } from './control/actor-control.ts';
+import type { Pause, Removal } from './control/pause.ts';
+import type { Waiting } from './control/pause-rows.ts';
+import { Pauses } from './control/pauses.ts';
+import type { FailingTimer } from './control/problems.ts';
+import type { ControlRequest, PausedActor } from './control/protocol.ts';
 import { Cuts } from './cut/cuts.ts';
 import { DeadLetterAdmin } from './dead-letter-admin.ts';
 import { Dispatcher } from './dispatcher.ts';
@@ -48,6 +54,8 @@ export interface EngineReports {
   turn(tookMs: number): void;
   slow(kind: string, what: string, tookMs: number): void;
   noticeFailed(kind: string, what: string, error: unknown, isDead: boolean): void;
+  /** An operator has paused or resumed an actor, or cancelled its work. */
+  controlled?(what: string, request: ControlRequest): void;
 }
 
 export interface EngineOptions {
@@ -111,6 +119,7 @@ export class Engine {
   readonly #timeRepair: TimeRepair;
   readonly #terms: TermIndex;
   readonly #inbox: Inbox;
+  readonly #pauses: Pauses;
   readonly #queries: Queries;
   readonly #deadLetters: DeadLetterAdmin;
   readonly #watchers: Watchers;
@@ -133,6 +142,7 @@ export class Engine {
     this.#o = { ...options, log, kinds };
     this.#activations = new Activations(kinds, shards, clock, limits);
     this.#watchers = new Watchers(shardCount);
+    this.#pauses = this.#newPauses();
     this.#inbox = this.#newInbox();
     this.#channels = this.#newChannels();
     this.#dispatcher = new Dispatcher({
@@ -157,12 +167,13 @@ export class Engine {
       clock,
       limits,
       runner,
+      pauses: this.#pauses,
       makeReady: (activation) => this.#dispatcher.makeReady(activation),
       prefer: (activation) => this.#dispatcher.prefer(activation),
       reports,
     });
     this.#queries = new Queries({ activations: this.#activations, shards, log, store, clock, limits, reports, fatal });
-    this.#deadLetters = new DeadLetterAdmin({ store, log, shards, activations: this.#activations, runner, enqueue });
+    this.#deadLetters = new DeadLetterAdmin(this.#adminParts());
     this.#janitor = new Janitor({ store, log, shards, clock, enqueue });
     this.#timeRepair = this.#newTimeRepair(enqueue);
     log.onCommitted((commits) => this.#committed(commits));
@@ -183,6 +194,7 @@ export class Engine {
     this.#isStopping = true;
     this.#channels.stop();
     this.#timers.stop();
+    this.#pauses.stop();
     this.#janitor.stop();
     this.#timeRepair.stop();
     this.#terms.stop();
@@ -292,6 +304,26 @@ export class Engine {
     return this.#deadLetters.drop(shard, index, keepMs);
   }
 
+  /** Returns the operator's actions on single actors. */
+  async control(): Promise<ActorControl> {
+    const code = await import('./control/actor-control.ts');
+    const done = (what: string, request: ControlRequest): void => this.#o.reports.controlled?.(what, request);
+    return new code.ActorControl({ ...this.#adminParts(), watchers: this.#watchers, done });
+  }
+
+  /** True if this node serves the actor, and the actor refuses commands because of a pause. */
+  isPaused(shard: ShardId, { kind, key }: ActorRef): boolean {
+    return this.#pauses.find(shard, kind, key)?.refusesCommands === true;
+  }
+
+  get pausedActors(): PausedActor[] {
+    return this.#pauses.all().flatMap((pause) => (pause.refusesCommands ? [pause.description] : []));
+  }
+
+  get failingTimers(): FailingTimer[] {
+    return this.#timers.failing();
+  }
+
   /** A kind that this node lacks is guarded too, because other nodes may have it. */
   #gateOf(kind: string): KindGate | null {
     const { kindGate, kinds } = this.#o;
@@ -340,6 +372,7 @@ export class Engine {
       this.#shards.becomeServed(shard);
       this.tiering.served(this.#shards.of(shard));
       this.#cuts.served(this.#shards.of(shard));
+      this.#pauses.served(this.#shards.of(shard));
       this.#channels.served(shard);
       this.#timers.served(shard);
       this.#terms.served(this.#shards.of(shard));
@@ -360,6 +393,7 @@ export class Engine {
       const forgotten = this.#activations.forgetAll(state);
       this.#channels.lost(shard);
       this.#timers.lost(shard);
+      this.#pauses.lost(shard);
       this.#cuts.lost(shard);
       this.tiering.lost(shard);
       // These come last, because a notified caller may retry immediately.
@@ -410,6 +444,29 @@ export class Engine {
     });
   }
 
+  #adminParts() {
+    const enqueue = (work: () => void): void => this.#dispatcher.enqueue(work);
+    const shards = this.#shards;
+    return { ...this.#o, shards, activations: this.#activations, runner: this.#runner, pauses: this.#pauses, enqueue };
+  }
+
+  #newPauses(): Pauses {
+    return new Pauses({
+      ...this.#o,
+      run: (pause, item, removal) => this.#runWaiting(pause, item, removal),
+      // Its couriers and effect runners were refused during the pause.
+      opened: ({ state: { shard }, actor }) => this.#announcements.announced({ shard, kind: actor, key: actor.key }),
+      enqueue: (work) => this.#dispatcher.enqueue(work),
+    });
+  }
+
+  #runWaiting(pause: Pause, item: Waiting, removal: Removal): void {
+    if (this.#isHeld(pause.actor.kind)) return;
+    if (!('timer' in item))
+      this.#inbox.apply(pause.state, item, { ...removal, countFailure: () => ++pause.failures }, []);
+    else if (!this.#timers.fireWaiting(pause, item.timer, item.dueMs, removal)) pause.append(removal.rows());
+  }
+
   #newChannels(): NoticeChannels {
     const { store, log, clock, route, durability } = this.#o;
     return new NoticeChannels({
@@ -432,6 +489,7 @@ export class Engine {
       log,
       durability,
       shards: this.#shards,
+      pauses: this.#pauses,
       attemptsMax: limits.noticeAttemptsMax,
       bodyInlineBytesMax: limits.bodyInlineBytesMax,
       hasBody,
@@ -456,7 +514,8 @@ export class Engine {
       activate: (kind, key) => this.#activations.of(kind, key),
       runner: () => this.#runner,
       enqueue,
-      failed: (kind, name, error) => reports.bug(`timer ${name} of ${kind}`, error),
+      pauses: this.#pauses,
+      failed: ({ kind, key }, name, error) => reports.bug(`timer ${name} of ${kind.kind} ${key}`, error),
     });
   }
 
@@ -487,7 +546,7 @@ export class Engine {
       shortage: (shard) => this.#shortage(shard),
       outbox: (activation, turn, bytesMax) => this.#channels.outgoing(activation, turn, bytesMax),
       timersSet: (activation, dueMs) => this.#timers.committed(activation.shard, dueMs),
-      changed: (activation) => this.#watchers.changed(activation),
+      changed: (activation, turn) => this.#watchers.changed(activation, turn),
       recorded: (committed) => this.#watchers.recorded(committed),
       announced: (activation) => this.#announcements.announced(activation),
     });

@@ -18,11 +18,12 @@ import type { StoreOp } from '../store/store.ts';
 import type { Activation } from './activation.ts';
 import type { BodyAttachment } from './actor.ts';
 import { isKindNotReady, isRowDamaged, isStorageFull, noNotices, noticeDamaged, wrongShard } from './codes.ts';
+import type { Pauses } from './control/pauses.ts';
 import { damagedNoticeKind } from './damaged-rows.ts';
 import { deadLetterEntry } from './dead-letters.ts';
 import { confirmNotice, type DurabilityGate } from './durability.ts';
 import { sliceMsMax } from './dispatcher.ts';
-import type { ShardLog } from './log.ts';
+import type { BodyHold, ShardLog } from './log.ts';
 import type { ReceivedNotice } from './notice-route.ts';
 import type { StoredNotice } from './outbox.ts';
 import type { ShardState, ShardTable } from './shard-state.ts';
@@ -37,7 +38,17 @@ const outdatedCodes = new Set(['handlerMissing', 'rowTooNew']);
 /** About five minutes, at the longest retry delay of a channel. */
 const outdatedAttemptsMax = 37;
 
+/** Records at the place where a notice waited that it has had its effect, or has failed. */
+export interface Receipt {
+  /** Called once, for the entry that ends the notice. */
+  readonly rows: () => readonly StoreOp[];
+  readonly holds?: readonly BodyHold[];
+  /** Counts a failed attempt, and returns their number. */
+  readonly countFailure: () => number;
+}
+
 export interface InboxOptions {
+  readonly pauses: Pauses;
   readonly clock: Clock;
   readonly log: ShardLog;
   readonly durability: DurabilityGate | undefined;
@@ -104,7 +115,9 @@ export class Inbox {
     // leader that came after it has taken those in between.
     if (seq > last + 1) return undefined;
     if (this.#o.isPaused(state.shard) || this.#o.isHeld(notice.kind)) return undefined;
-    const index = this.#apply(state, source, seq, notice, bodies);
+    const receipt = channelReceipt(state, source, seq);
+    const pause = this.#o.pauses.find(state.shard, notice.kind, notice.key);
+    const index = pause?.add(notice, receipt.rows(), bodies) ?? this.apply(state, notice, receipt, bodies);
     if (index !== undefined) state.setInboxLast(source, seq);
     return index;
   }
@@ -141,20 +154,16 @@ export class Inbox {
     return notice.bodies.every(({ hash }) => bodies.some((body) => body.hash === hash) || this.#o.hasBody(hash));
   }
 
-  #apply(
+  /** Runs a notice, or makes it a dead letter. Returns undefined if it must be tried again. */
+  apply(
     state: ShardState,
-    source: ShardId,
-    seq: number,
     notice: StoredNotice,
+    receipt: Receipt,
     bodies: readonly BodyAttachment[],
   ): LogIndex | undefined {
-    const inboxRow = (): StoreOp => ({
-      key: rowKey([keyspace.inbox, state.shard, source]),
-      value: encodeRow(runtimeRowVersion, seq),
-    });
     const span = noticeSpan(notice, state.shard);
     try {
-      const index = this.#turn(state.shard, notice, inboxRow, bodies);
+      const index = this.#turn(state.shard, notice, receipt, bodies);
       if (span !== null) state.gate.afterOrLost(index, (isCommitted) => span.end(isCommitted ? null : 'notLeader'));
       return index;
     } catch (error) {
@@ -164,21 +173,21 @@ export class Inbox {
       // Another node has the row: it is to lead, and takes the notice.
       if (isRowDamaged(error) && state.damaged(`a row of ${notice.kind} ${notice.key}`, error) !== 'gone')
         return undefined;
-      const failures = (state.noticeFailures.get(source) ?? 0) + 1;
+      const failures = receipt.countFailure();
       const isDead = failures >= (outdatedCodes.has(errorData(error).code) ? outdatedAttemptsMax : this.#o.attemptsMax);
       this.#o.failed(notice, error, isDead);
-      state.noticeFailures.set(source, failures);
       if (!isDead) return undefined;
       const { log } = this.#o;
       const { shard } = state;
       const time = this.#o.shards.of(shard).time();
       const entry = deadLetterEntry(shard, log.lastIndex(shard) + 1, time, notice, errorData(error));
       const kept = bodies.filter(({ hash }) => notice.bodies.some((body) => body.hash === hash));
-      return log.append(shard, { ...entry, rows: [...entry.rows, inboxRow()], bodies: kept });
+      const holds = [...entry.holds, ...(receipt.holds ?? [])];
+      return log.append(shard, { ...entry, rows: [...entry.rows, ...receipt.rows()], holds, bodies: kept });
     }
   }
 
-  #turn(target: ShardId, notice: StoredNotice, inboxRow: () => StoreOp, bodies: readonly BodyAttachment[]): LogIndex {
+  #turn(target: ShardId, notice: StoredNotice, receipt: Receipt, bodies: readonly BodyAttachment[]): LogIndex {
     const runner = this.#o.runner();
     if (notice.kind === damagedNoticeKind) throw noticeDamaged(notice.key);
     const activation = this.#o.activate(notice.kind, notice.key);
@@ -188,12 +197,24 @@ export class Inbox {
     const turn = runner.begin(activation, { kind: 'node', id: 'outbox' }, notice.trace);
     try {
       kind.notice(turn, notice.notice, activation.volatile);
-      return runner.seal(activation, turn, { rows: () => [inboxRow()], bodies });
+      if (receipt.holds !== undefined) turn.holds.push(...receipt.holds);
+      return runner.seal(activation, turn, { rows: receipt.rows, bodies });
     } catch (error) {
       activation.resetVolatile();
       throw error;
     }
   }
+}
+
+function channelReceipt({ shard, noticeFailures }: ShardState, source: ShardId, seq: number): Receipt {
+  return {
+    rows: () => [{ key: rowKey([keyspace.inbox, shard, source]), value: encodeRow(runtimeRowVersion, seq) }],
+    countFailure() {
+      const failures = (noticeFailures.get(source) ?? 0) + 1;
+      noticeFailures.set(source, failures);
+      return failures;
+    },
+  };
 }
 
 const isShard = (shard: number, count: number): boolean => Number.isInteger(shard) && shard >= 0 && shard < count;

@@ -5,7 +5,7 @@
  * time, and is read when that time comes.
  */
 import type { Clock } from '../base/clock.ts';
-import { OperationError } from '../base/errors.ts';
+import { errorData, OperationError } from '../base/errors.ts';
 import type { ShardId } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';
 import { encodeRow } from '../codec/row.ts';
@@ -14,11 +14,15 @@ import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activation } from './activation.ts';
 import { isKindNotReady, isRowDamaged } from './codes.ts';
+import type { Pause } from './control/pause.ts';
+import type { Pauses } from './control/pauses.ts';
+import type { FailingTimer } from './control/problems.ts';
+import { decodeIfIntact } from './damaged-rows.ts';
 import type { ShardLog } from './log.ts';
 import type { ShardTable } from './shard-state.ts';
 import { sliceMsMax } from './dispatcher.ts';
 import { runtimeRowVersion, type TimedActor, timerKeys } from './turn.ts';
-import type { TurnRunner } from './turn-runner.ts';
+import type { SealExtras, TurnRunner } from './turn-runner.ts';
 
 /**
  * Timers that fire in one loop turn, of all shards together: after a long stop thousands are due, and heartbeats must leave
@@ -39,19 +43,27 @@ const alarmMsMax = 60_000;
 const aheadAlarmMsMax = 1_000;
 /** Other nodes refuse a notice whose trace has more than 256 characters. */
 const tracedNameLengthMax = 250;
+const failingMax = 1_000;
+
+interface Failure extends FailingTimer {
+  readonly shard: ShardId;
+  /** The due times of the failed attempt and of the next. With any other, the timer was cleared or moved. */
+  readonly dueMs: readonly number[];
+}
 
 export interface TimersOptions {
   readonly store: ReadableStore;
   readonly log: ShardLog;
   readonly shards: ShardTable;
   readonly clock: Clock;
+  readonly pauses: Pauses;
   /** True while this node may not run actors of the kind yet. */
   readonly isHeld: (kind: string) => boolean;
   readonly activate: (kind: string, key: string) => Activation;
   readonly runner: () => TurnRunner;
   /** Runs the work in a loop turn of the dispatcher. */
   readonly enqueue: (work: () => void) => void;
-  readonly failed: (kind: string, name: string, error: unknown) => void;
+  readonly failed: (actor: TimedActor, name: string, error: unknown) => void;
 }
 
 export class Timers {
@@ -64,7 +76,9 @@ export class Timers {
   #nextShard = 0;
   #isStopped = false;
   #isAhead = false;
-  /** Rows of timers that are being put off. */
+  /** The timers whose last attempt threw, by their row by name. */
+  readonly #failing = new Map<RowKey, Failure>();
+  /** Rows of timers that are being put off, or moved to the queue of a paused actor. */
   readonly #postponed = new Set<RowKey>();
   /** Actors whose timer was abandoned for rows on the disk. It stays due, and fires when they are loaded. */
   readonly #cold = new WeakMap<Activation, { readonly read: DeferrableRead; isLoading: boolean }>();
@@ -84,6 +98,7 @@ export class Timers {
     const wasNext = this.#nextDueMs[shard] === this.#alarmMs;
     this.#nextDueMs[shard] = Number.POSITIVE_INFINITY;
     if (wasNext) this.#setAlarm();
+    for (const [row, failure] of this.#failing) if (failure.shard === shard) this.#failing.delete(row);
   }
 
   /** Timers of a turn that has just been committed. */
@@ -92,6 +107,20 @@ export class Timers {
     if (earliest >= this.#nextDueMs[shard]!) return;
     this.#nextDueMs[shard] = earliest;
     if (earliest < this.#alarmMs) this.#setAlarm();
+  }
+
+  /** Fires a timer that waited for a resume. Returns false, and writes none of `extras`, if the timer was cleared or moved. */
+  fireWaiting({ state, actor }: Pause, name: string, dueMs: number, extras: SealExtras): boolean {
+    return this.#fire(state.shard, actor.kind, actor.key, name, dueMs, extras);
+  }
+
+  failing(): FailingTimer[] {
+    for (const [row, { dueMs }] of this.#failing) {
+      const bytes = this.#o.store.get(row);
+      const storedMs = bytes && decodeIfIntact<number>(bytes, () => undefined);
+      if (storedMs === undefined || !dueMs.includes(storedMs)) this.#failing.delete(row);
+    }
+    return [...this.#failing.values()];
   }
 
   stop(): void {
@@ -161,45 +190,78 @@ export class Timers {
     return due.length;
   }
 
-  #fire(shard: ShardId, kind: string, key: string, name: string, dueMs: number): void {
-    if (this.#o.isHeld(kind)) return;
+  /**
+   * @param waited the further rows of a timer that waited for a resume
+   * @returns true if the timer had a turn
+   */
+  #fire(shard: ShardId, kind: string, key: string, name: string, dueMs: number, waited?: SealExtras): boolean {
+    if (this.#o.isHeld(kind)) return false;
     let activation: Activation;
     try {
       activation = this.#o.activate(kind, key);
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
       this.#postpone({ shard, kind: { kind }, key }, name, dueMs, error, postponeMs);
-      return;
+      return false;
     }
-    if (this.#cold.get(activation)?.isLoading === true) return;
+    if (waited === undefined && this.#cold.get(activation)?.isLoading === true) return false;
     const runner = this.#o.runner();
     const trace = `timer:${name.slice(0, tracedNameLengthMax).toWellFormed()}`;
     const begin = () => runner.begin(activation, { kind: 'node', id: 'timer' }, trace);
     const turn = begin();
     try {
       // Moved, cleared or fired by an entry that is on its way to the store.
-      if (turn.timerDue(name) !== dueMs) return;
+      if (turn.timerDue(name) !== dueMs) return false;
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
       // The row that says when it is due has rotted. It gets a new one.
       this.#postpone(activation, name, dueMs, error, retryMs);
-      return;
+      return false;
+    }
+    const pause = waited === undefined ? this.#o.pauses.find(shard, kind, key) : undefined;
+    if (pause !== undefined) {
+      this.#park(pause, activation, name, dueMs);
+      return false;
     }
     turn.clearTimer(name);
     try {
       const handle = (): void => activation.kind.timer?.(turn, name, activation.volatile);
-      if (this.#attempt(activation, dueMs, handle) !== deferred) runner.seal(activation, turn);
+      if (waited !== undefined) handle();
+      else if (this.#attempt(activation, dueMs, handle) === deferred) return false;
+      runner.seal(activation, turn, waited);
+      if (this.#failing.size > 0) this.#failing.delete(timerKeys(activation, name, dueMs).byName);
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       activation.resetVolatile();
       const isWaiting = isKindNotReady(error);
-      if (!isWaiting) this.#o.failed(kind, name, error);
       // Where another node has the row, that one is to lead.
       if (isRowDamaged(error)) this.#o.shards.of(shard).damaged(`a row of ${kind} ${key}`, error);
       const again = begin();
-      again.setTimer(name, again.nowMs + (isWaiting ? deploymentRetryMs : retryMs));
-      runner.seal(activation, again);
+      const againMs = again.nowMs + (isWaiting ? deploymentRetryMs : retryMs);
+      if (!isWaiting) this.#noteFailure(activation, name, [dueMs, againMs], error);
+      again.setTimer(name, againMs);
+      runner.seal(activation, again, waited);
     }
+    return true;
+  }
+
+  #noteFailure(activation: Activation, name: string, dueMs: readonly number[], error: unknown): void {
+    const { shard, kind, key } = activation;
+    this.#o.failed(activation, name, error);
+
+    const { byName } = timerKeys(activation, name, 0);
+    const failures = (this.#failing.get(byName)?.failures ?? 0) + 1;
+    if (failures === 1 && this.#failing.size >= failingMax) return;
+    this.#failing.set(byName, { shard, kind, key, name, failures, dueMs, error: errorData(error) });
+  }
+
+  #park(pause: Pause, actor: TimedActor, name: string, dueMs: number): void {
+    const { byTime } = timerKeys(actor, name, dueMs);
+    if (this.#postponed.has(byTime)) return;
+
+    this.#postponed.add(byTime);
+    const index = pause.add({ timer: name, dueMs }, [{ key: byTime, value: null }]);
+    pause.state.gate.afterOrLost(index, () => void this.#postponed.delete(byTime));
   }
 
   #attempt(activation: Activation, dueMs: number, handle: () => void): void | typeof deferred {
@@ -223,7 +285,7 @@ export class Timers {
     const was = timerKeys(actor, name, dueMs);
     if (this.#postponed.has(was.byTime)) return;
     this.#postponed.add(was.byTime);
-    failed(actor.kind.kind, name, error);
+    failed(actor, name, error);
     const { entryMs: timeMs, nowMs } = shards.of(shard).time();
     const laterMs = nowMs + byMs;
     const later = timerKeys(actor, name, laterMs);

@@ -63,7 +63,7 @@ export interface TurnRunnerOptions {
   readonly outbox: (activation: Activation, turn: Pick<ActorTurn, 'tells' | 'trace'>, bytesMax: number) => Outgoing;
   readonly timersSet: (activation: Activation, dueMs: readonly number[]) => void;
   /** Called after changes to the actor's rows are committed. */
-  readonly changed: (activation: Activation) => void;
+  readonly changed: (activation: Activation, turn: ActorTurn) => void;
   /** Called after a turn that called `record` is committed. */
   readonly recorded: EventListener;
   /** Called after a turn that called `announce` is committed. */
@@ -195,7 +195,7 @@ export class TurnRunner {
       activation.trim(log.committedIndex(shard));
       if (turn.timersSet.length > 0) this.#o.timersSet(activation, turn.timersSet);
       outgoing?.committed();
-      this.#o.changed(activation);
+      this.#o.changed(activation, turn);
       if (turn.isAnnounced) this.#o.announced(activation);
       const { nowMs: atMs, trace, events } = turn;
       if (events.length === 0) return;

@@ -1,8 +1,9 @@
 /** Notifies watchers after a change to a local actor is committed. A notification is a hint, and does not describe the change. */
 import type { ShardId } from '../base/ids.ts';
+import type { Activation } from './activation.ts';
 import type { ActorEvent, ActorRef } from './actor.ts';
 import { shardOf } from './shard.ts';
-import type { TimedActor } from './turn.ts';
+import type { ActorTurn } from './turn.ts';
 
 interface WatchedActor {
   readonly shard: ShardId;
@@ -21,11 +22,14 @@ export interface CommittedEvents extends ActorRef {
 /** Runs between a commit and its answer, so it must be quick and must not throw. */
 export type EventListener = (committed: CommittedEvents) => void;
 
+type TurnListener = (activation: Activation, turn: ActorTurn) => void;
+
 export class Watchers {
   readonly #shardCount: number;
   readonly #actors = new Map<string, WatchedActor>();
   readonly #kinds = new Map<string, Set<(key: string) => void>>();
   readonly #eventListeners = new Set<EventListener>();
+  readonly #turnListeners = new Set<TurnListener>();
   readonly #servedListeners = new Set<(shard: ShardId) => void>();
 
   constructor(shardCount: number) {
@@ -54,6 +58,11 @@ export class Watchers {
     return () => void this.#eventListeners.delete(listener);
   }
 
+  watchTurns(listener: TurnListener): () => void {
+    this.#turnListeners.add(listener);
+    return () => void this.#turnListeners.delete(listener);
+  }
+
   watchServed(listener: (shard: ShardId) => void): () => void {
     this.#servedListeners.add(listener);
     return () => void this.#servedListeners.delete(listener);
@@ -63,7 +72,10 @@ export class Watchers {
     for (const listener of this.#eventListeners) listener(committed);
   }
 
-  changed({ kind, key }: TimedActor): void {
+  changed(activation: Activation, turn: ActorTurn): void {
+    if (this.#turnListeners.size > 0) for (const listener of this.#turnListeners) listener(activation, turn);
+
+    const { kind, key } = activation;
     for (const changed of this.#kinds.get(kind.kind) ?? []) changed(key);
     if (this.#actors.size === 0) return;
     for (const changed of this.#actors.get(`${kind.kind}\0${key}`)?.listeners ?? []) changed();

@@ -4,6 +4,7 @@
  */
 import { actorKeys } from '../actor/actor-keys.ts';
 import { searchActors } from '../actor/actor-search.ts';
+import { type ControlRequest, sortsOfWork } from '../actor/control/protocol.ts';
 import { searchTerms } from '../actor/term-search.ts';
 import { findSubjects, eventsOf, manyEventsOf } from '../actor/history.ts';
 import { describeDeadLetters } from '../actor/dead-letters.ts';
@@ -46,6 +47,7 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
   const inspections = new Map([
     ...historyInspections(core, options.clock),
     ...actorInspections(core, options.clock),
+    ...controlInspections(core),
     ...storedBodyMethods(core.store, core.framed),
     readBodyRanges.handledBy((batch) => readLocalRanges(core.store, batch, options.clock)),
     ...options.inspections,
@@ -173,6 +175,36 @@ function actorInspections(core: Core, clock: Clock): [string, Inspection][] {
         return await (await import('../actor/actor-size.ts')).actorSize(core, clock, [shard, kind, key]);
       },
     ],
+  ];
+}
+
+function controlInspections({ engine }: Core): [string, Inspection][] {
+  const requestIn = (argument: unknown): ControlRequest => ({
+    shard: numberIn(argument, 'shard'),
+    kind: keyTextIn(argument, 'kind'),
+    key: keyTextIn(argument, 'key'),
+    by: textIn(argument, 'by'),
+  });
+
+  return [
+    ['pauseActor', async (argument) => await (await engine.control()).pause(requestIn(argument))],
+    ['resumeActor', async (argument) => await (await engine.control()).resume(requestIn(argument))],
+    [
+      'cancelWork',
+      async (argument) => {
+        const sort = sortsOfWork.find((each) => each === fieldOf(argument, 'sort'));
+        if (sort === undefined) throw badArgument('sort');
+
+        const name = fieldOf(argument, 'name') === null ? null : textIn(argument, 'name');
+        const after = fieldOf(argument, 'after') === null ? null : textIn(argument, 'after');
+        if (after !== null && !isKeyText(after)) throw badArgument('after');
+
+        const dryRun = fieldOf(argument, 'dryRun') !== false;
+        return await (await engine.control()).cancel({ ...requestIn(argument), sort, name, after, dryRun });
+      },
+    ],
+    ['pausedActors', () => engine.pausedActors],
+    ['busyActors', async (argument) => await (await engine.control()).busiest(numberIn(argument, 'withinMs'))],
   ];
 }
 

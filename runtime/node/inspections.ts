@@ -1,4 +1,5 @@
 /** What `core.inspect` answers about the node itself: health, metrics, status. */
+import { actorProblems } from '../actor/control/problems.ts';
 import { countDeadLetters, deadLettersCountedMax, listDeadLetters } from '../actor/dead-letters.ts';
 import { systemClock } from '../base/clock.ts';
 import type { ServedCertificates } from '../lifecycle/served-certificates.ts';
@@ -124,6 +125,7 @@ function problems({ core, edges, certificate, problems: others }: NodeFacts): No
   const inMemory = inMemoryWarning(core.directory.path);
   if (inMemory !== null) found.push({ code: 'dataInMemory', what: inMemory.problem, cure: inMemory.fix });
   found.push(...storeProblems(storeStatusOf(core)));
+  found.push(...actorProblems(core.engine.pausedActors, core.engine.failingTimers));
   found.push(...(certificate()?.problems() ?? []), ...(others?.() ?? []));
   if (edges === undefined) return found;
   // Without a crash, workers are down only before their start and after their stop.

@@ -424,6 +424,7 @@ function reportsTo(log: Logger, counts: NodeCounts<RuntimeMetrics>): EngineRepor
         isDead ? `${what}: failed permanently and became a dead letter` : `${what}: failed and will be retried`,
       );
     },
+    controlled: (what, { kind, key, by }) => log.warn({ kind, key, by }, `an operator ${what} ${kind} ${key}`),
   };
 }
 

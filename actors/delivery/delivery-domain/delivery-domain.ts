@@ -68,6 +68,14 @@ export const deliveryDomain: ActorKind<DeliveryDomainProtocol, InHand> = {
   rowVersion: 1,
   // Every step of a delivery leads to the removal of the message from its queue.
   runsOnFullDisk: (command) => command !== 'enqueue',
+  // An attempt that cannot report its result is in doubt, and its message may be sent twice.
+  control: {
+    whilePaused(command: DeliveryDomainCommand) {
+      if (command.kind === 'finish' || (command.kind === 'lend' && command.place !== null))
+        return { ...command, mailsMax: 0 };
+      return ['recordDot', 'keepAlive', 'renew', 'settle', 'reported'].includes(command.kind) ? command : null;
+    },
+  },
   activate: () => new Map(),
 
   command(turn, command, inHand) {

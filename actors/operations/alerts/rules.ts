@@ -280,6 +280,16 @@ export const nodeAlerts: RuleTable = {
     find: (facts) => findingsOf(withCode(facts, 'deadLetters')),
     isKnown: areLeadersSurveyed,
   },
+  ActorPaused: {
+    severity: 'warning',
+    find: (facts) => findingsOf(withCode(facts, 'actorPaused')),
+    isKnown: areLeadersSurveyed,
+  },
+  TimerFailing: {
+    severity: 'warning',
+    find: (facts) => findingsOf(withCode(facts, 'timerFailing')),
+    isKnown: areLeadersSurveyed,
+  },
 };
 
 export const clockAlerts: RuleTable = {

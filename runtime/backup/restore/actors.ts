@@ -1,6 +1,7 @@
 /** Runs the restore step of each actor, and releases the body references whose rows or bodies are lost. */
 import { actorKeys } from '../../actor/actor-keys.ts';
 import type { ActorKind, ActorRow, BodyRef } from '../../actor/actor.ts';
+import { waitingKeyOf, waitingOwnerName } from '../../actor/control/pause-rows.ts';
 import { decodeActorRow, ownParts } from '../../actor/reader.ts';
 import { shardOf } from '../../actor/shard.ts';
 import { runtimeRowVersion, timerKeys } from '../../actor/turn.ts';
@@ -109,6 +110,7 @@ const hasBody = ({ store }: BatchedStore, hash: string, owner: readonly KeyPart[
 
 /** The row of the notice or dead letter that owns a reference. */
 function noticeKey(shard: ShardId, owner: string, tag: string): RowKey {
+  if (owner === waitingOwnerName) return waitingKeyOf(shard, tag);
   return rowKey([owner === 'outbox' ? keyspace.outbox : keyspace.deadLetter, shard, ...tag.split('.').map(Number)]);
 }
 

@@ -3,6 +3,7 @@
  *
  * A channel must have no gap. A notice that is lost, or whose body is, is therefore replaced by one that becomes a dead letter.
  */
+import { placeOf, type Waiting, waitingOwner, waitingPrefix } from '../../actor/control/pause-rows.ts';
 import { damagedNotice } from '../../actor/damaged-rows.ts';
 import type { DeadLetter } from '../../actor/dead-letters.ts';
 import { keptChannels, type StoredNotice } from '../../actor/outbox.ts';
@@ -31,8 +32,9 @@ interface KeptNotice {
   readonly notice: StoredNotice;
   /** The owner of its body references. */
   readonly owner: readonly KeyPart[];
-  /** Null for a dead letter. */
+  /** Null for a dead letter, and for a notice that waits for a paused actor. */
   readonly channel: { readonly target: number; readonly seq: number } | null;
+  readonly isDead?: true;
 }
 
 const runtimeRow = (key: RowKey, value: unknown): StoreOp => ({ key, value: encodeRow(runtimeRowVersion, value) });
@@ -45,7 +47,12 @@ async function* keptNotices(batches: BatchedStore, shard: number): AsyncIterable
   }
   for await (const { key, value } of batches.rows(below(rowKey([keyspace.deadLetter, shard])))) {
     const { notice } = decodeRow(value).value as DeadLetter;
-    yield { key, notice, owner: [shard, '', 'deadLetter', String(keyParts(key)[2])], channel: null };
+    yield { key, notice, owner: [shard, '', 'deadLetter', String(keyParts(key)[2])], channel: null, isDead: true };
+  }
+  for await (const { key, value } of batches.rows(below(waitingPrefix(shard)))) {
+    const notice = decodeRow(value).value as Waiting;
+    if (!('timer' in notice))
+      yield { key, notice, owner: waitingOwner(shard, notice, placeOf(key).seq), channel: null };
   }
 }
 
@@ -74,7 +81,7 @@ function restoreNotice({ batches, steps, queue, lost }: NoticeRestore, shard: nu
   const step = steps.get(notice.kind);
   const isApplied = channel !== null && channel.seq <= counter(batches, [keyspace.inbox, channel.target, shard]);
   if (notice.bodies.every(({ hash }) => batches.store.has(bodyHeadKey(hash)))) {
-    if (isApplied || channel === null) return;
+    if (isApplied || kept.isDead === true) return;
     const replacement = step?.notice?.(notice.notice as never, queue) ?? null;
     if (replacement !== null) batches.add([runtimeRow(key, { ...notice, notice: replacement })]);
     return;

@@ -34,6 +34,20 @@ const note = defineActor({
   queries: { read: (view) => view.get<string>('text') },
 });
 
+const player = defineActor({
+  name: 'player',
+  commands: {
+    serve(turn): void {
+      turn.tell(player, 'right', 'ball', turn.key);
+      turn.setTimer('rest', turn.nowMs);
+    },
+  },
+  notices: { ball: (turn, from: string): void => turn.tell(player, from, 'ball', turn.key) },
+  timer() {
+    throw new Error('planted');
+  },
+});
+
 function ringpost(line: string): Promise<{ status: unknown; out: string; text: string }> {
   const words = [join(import.meta.dirname, '../../../bin/ringpost.mjs'), ...line.split(' ')];
   return new Promise((resolve) => {
@@ -77,6 +91,30 @@ void test('the command serves a library node, and refuses the commands for mail'
   assert.match((await run('quickstart --set log.level=debug')).text, /\[dataOfLibrary\]/);
   assert.deepEqual(digestsOf(data), before);
   assert.match(await screen('token create'), /startNode\(.*seeds.*token/);
+});
+
+void test('an operator finds and ends a loop of notices, and a timer that fails', async (t) => {
+  const logged: string[] = [];
+  const { node, screen, json } = await start(t, { kinds: [player], log: ({ text }) => void logged.push(text) });
+  await node.actor(player, 'left').ask('serve');
+  assert.match(await screen('actor top'), /^player left +0 +[1-9][\d,]* +0 +player right$/m);
+
+  await screen('actor pause player left');
+  await assert.rejects(node.actor(player, 'left').ask('serve'), { code: 'actorPaused', transient: true });
+  const status = await screen('status');
+  assert.match(status, /player left was paused by local.*1 notice waits\n.*actor resume player left/);
+  assert.match(status, /timer "rest" of player left .*planted.*\n.*actor cancel player left --timers --name rest/);
+
+  const cancel = 'actor cancel player left --notices --timers';
+  assert.match(await screen(cancel, 2), /Would cancel.*1 timer "rest"\n +1 notice "ball".*Add --yes/s);
+  assert.equal((await json(`${cancel} --yes`)).count, 2);
+  await screen('actor resume player left');
+  assert.deepEqual(
+    (await json('status')).problems.flatMap(({ code }: { code: string }) => (code === 'dataInMemory' ? [] : code)),
+    ['deadLetters'],
+  );
+  assert.ok(logged.includes('timer rest of player left: unexpected error'));
+  assert.ok(logged.includes('an operator paused player left'));
 });
 
 void test('no way to name the directory lets the mail server change it', onlyInLongRun, async (t) => {
@@ -137,7 +175,10 @@ void test('a cluster keeps its rows through join, drain, replace, leave and prom
   for (const line of ['--help', 'token create', 'cluster members', 'cluster shards', 'store compact', 'clock status'])
     await screen(line);
 
+  await screen('actor pause note paused');
   assert.match(await second.screen('drain'), /n2 is drained and can be stopped/);
+  for (const each of [first, second, third]) assert.match(await each.screen('status'), /note paused was paused/);
+  await third.screen('actor resume note paused');
   await second.node.actor(note, 'drained').ask('write', 'served');
   await second.screen('undrain');
 

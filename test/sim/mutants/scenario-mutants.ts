@@ -28,4 +28,22 @@ export const scenarioMutants: readonly TestedMutant[] = [
       },
     ],
   },
+  {
+    name: 'scenario: a new leader forgets a pause',
+    testFile,
+    seenAs: /A pause is lost|A paused actor ran/,
+    edits: [
+      {
+        file: 'runtime/actor/control/pauses.ts',
+        find: 'if (pause.isResumed) this.#startQueue(pause);',
+        put: 'this.resume(state, pause.actor);',
+      },
+    ],
+  },
+  {
+    name: 'scenario: a new leader forgets the notices that wait',
+    testFile,
+    seenAs: /Work ran the wrong number of times|A reader has the wrong number of copies/,
+    edits: [{ file: 'runtime/actor/control/pauses.ts', find: 'pause.loadQueue();', put: '' }],
+  },
 ];

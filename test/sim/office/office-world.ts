@@ -5,6 +5,7 @@ import type { Life, Machine } from '../../../library/simulator/machine.ts';
 import { epochMs } from '../../../library/simulator/node-clock.ts';
 import { Dice } from '../../../library/simulator/random.ts';
 import { type Boot, drawMachine } from '../../../library/simulator/world.ts';
+import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
 import { hostname, type NodeOptions, type OfficeNode, startOfficeNode } from './office-node.ts';
 import { Outside } from './outside.ts';
@@ -19,6 +20,8 @@ export interface OfficeOptions extends NodeOptions {
   readonly shards?: number | undefined;
   /** The wall time at the start, for a real peer that compares it with its own. Default: `epochMs`. */
   readonly startMs?: number | undefined;
+  /** Returns a kind that runs beside those of the mail server. */
+  readonly probe?: ((world: OfficeWorld) => ActorKind) | undefined;
   /** Receives the trace. */
   readonly print?: ((line: string) => void) | null;
 }
@@ -88,7 +91,8 @@ export class OfficeWorld extends ClusterWorld {
   protected async run(machine: Machine, life: Life, boot: Boot): Promise<void> {
     if (life.isOver) return;
 
-    const place = this.placeOf(machine, life, boot, kinds);
+    const probe = this.#options.probe?.(this);
+    const place = this.placeOf(machine, life, boot, probe ? new Map([...kinds, [probe.kind, probe]]) : kinds);
     const committed = (shard: ShardId): void => {
       this.driver.noteActivity();
       this.onCommitted(shard);

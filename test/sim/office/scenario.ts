@@ -8,8 +8,9 @@ import { dayMs } from '../../../runtime/base/durations.ts';
 import { fallback, OperationError } from '../../../runtime/base/errors.ts';
 import { sleep } from '../../../runtime/base/waiting.ts';
 import { type Office, simulatedOffice } from './office.ts';
+import type { OfficeOptions } from './office-world.ts';
 
-export interface Scenario<State = unknown> {
+export interface Scenario<State = unknown> extends Pick<OfficeOptions, 'probe'> {
   /** Creates what the steps need. No fault happens yet. */
   open(office: Office, run: RunView): Promise<State>;
   /** These steps follow `open` in every seed, and must succeed. */
@@ -127,7 +128,7 @@ export async function runPlan(
   plan: Plan,
   print: ((line: string) => void) | null = null,
 ): Promise<Outcome> {
-  const office = await simulatedOffice({ seed: plan.seed, nodes: plan.nodes, print });
+  const office = await simulatedOffice({ seed: plan.seed, nodes: plan.nodes, print, probe: scenario.probe });
   const run = new Run(scenario, office);
   const rejected = (reason: unknown): void => office.world.fail('a promise was rejected and not handled', reason);
   const stalled = Promise.withResolvers<never>();

@@ -1,5 +1,6 @@
-/** `ringpost actor list | show` on a mail server. They return no value, row key or timer name, and only the actor keys listed here. */
+/** `ringpost actor …` on a mail server. `list` and `show` return no value, row key or timer name, and only the actor keys listed here. */
 import type { ActorSize, RowTotals } from '../../../../runtime/actor/actor-size.ts';
+import { actorControl, controlLevel } from '../../../../runtime/admin/actor-control.ts';
 import {
   actorArgs,
   actorArguments,
@@ -19,6 +20,8 @@ const shownKinds: readonly string[] = ['account', 'address', 'delivery-domain', 
 const showsKeys = (kind: string): boolean => shownKinds.includes(kind);
 const listing = actorListing(showsKeys, () => true);
 
+const control = actorControl(() => true);
+
 const actorShow = adminRow({
   name: 'actor-show',
   permission: actorsPermission,
@@ -32,7 +35,11 @@ const actorShow = adminRow({
   },
 });
 
-export const actorsAdmin = [...listing.endpoints.map((row) => ({ ...row, access: clusterWide })), actorShow];
+export const actorsAdmin = [
+  ...listing.endpoints.map((row) => ({ ...row, access: clusterWide })),
+  actorShow,
+  ...control.endpoints.map((row) => ({ ...row, access: clusterWide, since: controlLevel })),
+];
 
 const describe = ({ count, bytes, isComplete }: RowTotals): string =>
   `${isComplete ? '' : 'at least '}${formatCount(count)} (${formatSize(bytes)})`;
@@ -52,4 +59,5 @@ export const actorsCli = [
         `  timers  ${describe(timers)}`,
       ].join('\n'),
   }),
+  ...control.commands,
 ];

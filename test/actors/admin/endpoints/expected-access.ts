@@ -77,6 +77,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      mailbox-search mailbox-restore-begin mailbox-restore-holding mailbox-restore-protection
      mailbox-kept mailbox-kept-totals mailbox-identities mailbox-undelete mailbox-purge-deleted mailbox-verify-step mailbox-repair objects-repair
      spam-train spam-train-folder spam-train-mailbox spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
+     actor-top actor-paused actor-pause actor-resume actor-cancel
      store-key-add store-key-keep store-reencrypt objects-claim
      backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end
      backup-task-start backup-task-cancel backup-restore-mailbox mailbox-undelete-preview collections-undelete collections-restore
