@@ -34,6 +34,10 @@ export interface DiallerOptions {
   failed(address: string, outcome: DialOutcome): void;
 }
 
+/** A node that has moved or restarted is refused for a few seconds (`twin-guard.ts`), which is no reason to back off. */
+const isRefusedAs = (outcome: DialOutcome, code: 'moveUnconfirmed' | 'identityInUse'): boolean =>
+  outcome.kind === 'refused' && outcome.by === 'them' && outcome.refusal.code === code;
+
 export class Dialler {
   readonly #options: DiallerOptions;
   #isOn = false;
@@ -120,7 +124,10 @@ export class Dialler {
     failed(address, outcome);
     // Whoever was told may have stopped this.
     if (!this.#isOn) return;
-    if (this.#tried < of) this.#try();
+    if (isRefusedAs(outcome, 'moveUnconfirmed')) {
+      this.#next--;
+      this.#retry(settings.refusedRetryMs);
+    } else if (this.#tried < of) this.#try();
     else this.#retry(outcome.kind === 'refused' ? settings.refusedRetryMs : this.#backOffMs());
   }
 
@@ -175,9 +182,10 @@ export class Dialler {
     this.#running = this.#options.attempt(address, true, (outcome) => {
       this.#running = null;
       // The knocks stay at an address that answers, because they are the peer's only sign that this node is running.
-      if (outcome.kind === 'answered') this.#next--;
+      if (outcome.kind === 'answered' || isRefusedAs(outcome, 'moveUnconfirmed')) this.#next--;
       this.#options.failed(address, outcome);
-      if (this.#isOn) this.#knockLater(againMs);
+      const endsSoon = isRefusedAs(outcome, 'moveUnconfirmed') || isRefusedAs(outcome, 'identityInUse');
+      if (this.#isOn) this.#knockLater(endsSoon ? this.#options.settings.knockMsMin : againMs);
     });
   }
 

@@ -220,3 +220,22 @@ void describe('the node that is dialled', () => {
     assert.deepEqual([world.taken(), world.clock.alarms], [[], 0]);
   });
 });
+
+void test('a node that waits for its move to be confirmed stays at that address, and does not back off', () => {
+  const unconfirmed = { kind: 'refused', refusal: { code: 'moveUnconfirmed', text: '' }, by: 'them' } as const;
+  const attemptsOf = (dials: boolean, outcome: DialOutcome): string[] => {
+    const world = new World(dials);
+    world.elsewhere = ['seed:1'];
+    world.dialler.start();
+    world.passes(2_000, outcome);
+    return world.taken().filter((line) => !line.includes('probe'));
+  };
+  assert.deepEqual(attemptsOf(true, unconfirmed), ['0 dial a:1', '1001 dial a:1']);
+  assert.deepEqual(attemptsOf(false, unconfirmed), [
+    '0 knock a:1',
+    '501 knock a:1',
+    '1001 knock a:1',
+    '1501 knock a:1',
+  ]);
+  assert.ok(attemptsOf(true, { ...unconfirmed, by: 'us' }).includes('1 dial seed:1'), 'the original may be there');
+});
