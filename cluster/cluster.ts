@@ -206,6 +206,7 @@ export class Cluster implements CoreCluster {
       router,
       parts,
       calls: this.calls,
+      ages: this.#ages,
       leaders: this.#leaders,
       isStandby: (node) => this.membership.map?.nodes.find(({ id }) => id === node)?.isStandby === true,
       slackMs: this.#slackMs,

@@ -1,5 +1,6 @@
 /** The handles through which an application calls and watches actors. A node, a remote client and the simulator use them. */
 import type { ActorWatches } from '../cluster/rpc/actor-watches.ts';
+import { notReached } from '../cluster/rpc/codes.ts';
 import type { ShardRouter } from '../cluster/rpc/shard-router.ts';
 import type { ActorRef } from '../runtime/actor/actor.ts';
 import type { Clock } from '../runtime/base/clock.ts';
@@ -140,23 +141,24 @@ export class ActorClient implements Actors {
   ): AsyncIterable<unknown> {
     refuseInHandler();
     try {
-      requireOptions(options, ['signal']);
-      const { signal } = options;
+      requireOptions(options, ['signal', 'timeoutMs']);
+      const { signal, timeoutMs } = options;
+      requireTimeout(timeoutMs);
       if (signal !== undefined && !(signal instanceof AbortSignal))
         throw badArgument('signal', signal, 'an AbortSignal');
       const ref = this.#target('query', kind, key, name);
       if (options === noOptions) refuseOptionsAsInput(kind, 'query', name, input);
       const message = { kind: name, input: encodeValue(input, 'input') };
       if (!this.#calls.isOpen) throw this.#calls.closedError;
-      return { [Symbol.asyncIterator]: () => this.#iterator(ref, message, signal) };
+      return { [Symbol.asyncIterator]: () => this.#iterator(ref, message, { signal, timeoutMs }) };
     } catch (error) {
       throw actorErrorOf(error);
     }
   }
 
-  #iterator(ref: ActorRef, message: Message, signal: AbortSignal | undefined): AsyncIterator<unknown> {
+  #iterator(ref: ActorRef, message: Message, options: WatchOptions): AsyncIterator<unknown> {
     const stop = new AbortController();
-    const answers = this.#answers(ref, message, stop, signal);
+    const answers = this.#answers(ref, message, stop, options);
     return {
       next: () => answers.next(),
       return() {
@@ -171,19 +173,30 @@ export class ActorClient implements Actors {
     ref: ActorRef,
     message: Message,
     stop: AbortController,
-    signal?: AbortSignal,
+    { signal, timeoutMs }: WatchOptions,
   ): AsyncGenerator<unknown, void> {
     if (signal?.aborted === true || !this.#calls.isOpen) return;
     const abort = (): void => stop.abort();
     let round: WatchRound | undefined;
     let lastText: string | undefined;
+    let cancelTimeout: (() => void) | undefined;
+    let hasTimedOut = false;
+    const timeOut = (): void => {
+      hasTimedOut = true;
+      stop.abort();
+    };
     this.#watches.add(stop);
     signal?.addEventListener('abort', abort);
     stop.signal.addEventListener('abort', () => round?.end());
     try {
       while (!stop.signal.aborted) {
         round = this.#startRound(ref, message);
+        if (timeoutMs !== undefined) cancelTimeout ??= this.#clock.after(timeoutMs, timeOut);
         const answer = await round.answer;
+        if (answer !== null) {
+          cancelTimeout?.();
+          cancelTimeout = undefined;
+        }
         const text = answer === null ? lastText : canonicalText(answer);
         if (text !== lastText && !stop.signal.aborted) yield decodeValue(answer!);
         lastText = text;
@@ -191,7 +204,9 @@ export class ActorClient implements Actors {
         round.end();
       }
       if (this.#failure !== undefined) throw this.#failure;
+      if (hasTimedOut) throw actorErrorOf(notReached());
     } finally {
+      cancelTimeout?.();
       round?.end();
       signal?.removeEventListener('abort', abort);
       this.#watches.delete(stop);

@@ -212,6 +212,8 @@ export interface AskOptions extends QueryOptions {
 
 export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
+  /** Ends the watch with `notReached` if it can read nothing for this long, as on a node that is cut off. Default: it keeps trying. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** A handle for one actor, on whichever node it runs. */

@@ -2,7 +2,7 @@
  * Tracks whether this node can reach shard leaders.
  *
  * A starting node opens its listeners only once it knows the leaders: an earlier client would wait for the mesh links, while another
- * node could accept its mail at once. A node that loses all leaders reports it, so that a load balancer sends clients elsewhere.
+ * node could accept its mail at once. A node that loses most leaders reports it, so that a load balancer sends clients elsewhere.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
@@ -10,7 +10,10 @@ import { sleep } from '../../runtime/base/waiting.ts';
 
 export interface LeaderView {
   readonly host: { serves(shard: ShardId): boolean; status(): readonly { readonly shard: ShardId }[] };
-  readonly liveness: { peers(): readonly { readonly node: NodeId; readonly status: string }[] };
+  readonly liveness: {
+    peers(): readonly { readonly node: NodeId; readonly status: string }[];
+    isLeading(node: NodeId, shard: ShardId): boolean;
+  };
   leaderOf(shard: ShardId): NodeId | null;
 }
 
@@ -34,11 +37,13 @@ function areFound(cluster: LeaderView, shards: readonly ShardId[]): boolean {
 const watchMs = 1_000;
 /** An election takes less, and so does a stall of this node's own. */
 const cutOffLooks = 3;
-const cutOffText = 'this node cannot reach any shard leader and cannot accept writes; run "ringpost cluster status"';
+const cutOffText =
+  'this node cannot reach the leaders of most shards, so most of its requests fail; run "ringpost cluster status"';
 
 /**
- * Tells why this node is of no use once it has reached no leader for some seconds, and null when it reaches one again.
- * Not before it has reached one at all: where all nodes are down, whoever starts them one after another waits for each to be ready.
+ * Tells why this node is of no use once it has lacked the leaders of most shards for some seconds, and null when that ends. A node
+ * that lacks only some stays in use, because those shards may have no quorum anywhere.
+ * Not before it has been of use at all: where all nodes are down, whoever starts them one after another waits for each to be ready.
  * @returns what ends it
  */
 export function watchCutOff(cluster: LeaderView, clock: Clock, tell: (why: string | null) => void): () => void {
@@ -47,7 +52,7 @@ export function watchCutOff(cluster: LeaderView, clock: Clock, tell: (why: strin
   let cancel: () => void;
   const look = (): void => {
     cancel = clock.after(watchMs, look);
-    if (shards.some(reachabilityIn(cluster))) {
+    if (2 * shards.filter(reachabilityIn(cluster)).length >= shards.length) {
       if (looksWithout !== null && looksWithout >= cutOffLooks) tell(null);
       looksWithout = 0;
     } else if (looksWithout !== null && ++looksWithout === cutOffLooks) tell(cutOffText);
@@ -59,7 +64,11 @@ export function watchCutOff(cluster: LeaderView, clock: Clock, tell: (why: strin
 /** Whether a shard is served here, or led by a node that answers. */
 function reachabilityIn(cluster: LeaderView): (shard: ShardId) => boolean {
   const peers = cluster.liveness.peers();
-  const answers = (leader: NodeId | null): boolean =>
-    peers.some(({ node, status }) => node === leader && status === 'alive');
-  return (shard) => cluster.host.serves(shard) || answers(cluster.leaderOf(shard));
+  const answering = new Set(peers.filter(({ status }) => status === 'alive').map(({ node }) => node));
+  return (shard) => {
+    if (cluster.host.serves(shard)) return true;
+    // The last known leader may have stepped down, on this side of a partition.
+    const leader = cluster.leaderOf(shard);
+    return leader !== null && answering.has(leader) && cluster.liveness.isLeading(leader, shard);
+  };
 }

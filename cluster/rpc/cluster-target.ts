@@ -18,7 +18,7 @@ export interface ClusterTargetParts {
   readonly news: Pick<RowUpdates, 'follow'>;
 }
 
-/** `row <kind> <key> <row>`: published when that row of an actor changes on any node (`row-updates.ts`). */
+/** `row <kind> <key> <row>`: true when that row of an actor may have changed, and false when this node cannot tell (`row-updates.ts`). */
 const rowTopic = /^row ([^ ]+) ([^ ]+) ([^ ]+)$/;
 
 /** After these errors, another node may still have an intact copy of the body. */
@@ -54,7 +54,7 @@ export function clusterTarget(local: CoreTarget, { router, bodies, gathering, ne
     subscribe(topic, listener) {
       const row = rowTopic.exec(topic);
       if (row === null) return local.subscribe(topic, listener);
-      return news.follow(row.slice(1) as unknown as RowName, () => listener(true));
+      return news.follow(row.slice(1) as unknown as RowName, listener);
     },
     inspect: (topic, argument) => gathering.inspect(topic, argument),
     count: (metric, labels, by) => local.count(metric, labels, by),

@@ -1,5 +1,6 @@
 /** Builds the parts that `cluster-target.ts` needs: remote body reads, scatter-gather and row subscriptions. */
 import type { LogParts } from '../../runtime/actor/log.ts';
+import { cutActorsByShard } from '../../runtime/actor/cut/protocol.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { CorruptRowError } from '../../runtime/codec/row.ts';
@@ -14,6 +15,7 @@ import { clusterTarget } from './cluster-target.ts';
 import { ScatterGather } from './scatter-gather.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { RemoteBodies } from './remote-bodies.ts';
+import type { ReplicaAges } from './replica-ages.ts';
 import type { ShardRouter } from './shard-router.ts';
 import { RowUpdates, rowMarksTopic, rowUpdatesBehind } from './row-updates.ts';
 
@@ -24,14 +26,18 @@ export interface EdgeTargetParts {
   readonly host: GroupHost;
   readonly liveness: Liveness;
   readonly router: ShardRouter;
+  readonly ages: Pick<ReplicaAges, 'ageMs' | 'pollOnce'>;
   readonly isStandby: (node: NodeId) => boolean;
   /** Further topics that peers may ask this node for. */
   readonly peerTopics: readonly string[];
 }
 
+/** The peers are asked once a second, and one report may be late. */
+const currentAgeMsMax = 2_500;
+
 export function wholeTarget(
   local: CoreTarget,
-  { parts, calls, leaders, host, liveness, router, isStandby, peerTopics }: EdgeTargetParts,
+  { parts, calls, leaders, host, liveness, router, ages, isStandby, peerTopics }: EdgeTargetParts,
 ): { readonly target: CoreTarget; readonly gathering: ScatterGather; readonly bodies: RemoteBodies } {
   const { self, clock, shardCount, store } = parts;
   const isAlive = (node: NodeId): boolean => liveness.isAlive(node);
@@ -66,6 +72,15 @@ export function wholeTarget(
     shardOf: (kind, key) => shardOf(kind, key, shardCount),
     holds: (shard) => host.holds(shard),
     appliedIndex: (shard) => host.committedIndex(shard),
+    isCurrent: (shard) => host.serves(shard) || (ages.ageMs(shard) ?? Infinity) <= currentAgeMsMax,
+    askPeers() {
+      if (members().length > 0) ages.pollOnce();
+    },
+    isLeading: (node, shard) => liveness.isLeading(node, shard),
+    probe(shard, done) {
+      const request = { ...cutActorsByShard(shardCount)[shard]!, query: { kind: 'probe' } };
+      router.query({ ...request, principal: { kind: 'node', id: self } }, ({ ok }) => done(ok));
+    },
     leaderOf: (shard) => leaders.of(shard),
     inspectAt: (node, topic, argument) => gathering.inspectAt(node, topic, argument),
   });

@@ -95,6 +95,12 @@ export class ReplicaAges {
     if (this.#cancelPoll === null) this.#poll();
   }
 
+  /** Asks the peers once, unless they are polled anyway. */
+  pollOnce(): void {
+    if (this.#polling !== 'never' && this.#cancelPoll === null)
+      this.#ask(this.#o.clock.monotonicMs(), this.#ownReport());
+  }
+
   /** Keeps the ages up to date for a while, because a client reads them. */
   wanted(): void {
     this.#wantedUntilMs = this.#o.clock.monotonicMs() + pollOnDemandForMs;
@@ -174,7 +180,7 @@ export class ReplicaAges {
   }
 
   #poll(): void {
-    const { self, clock, calls, peers, shards } = this.#o;
+    const { clock } = this.#o;
     const askedMs = clock.monotonicMs();
     this.#cancelPoll = null;
     const isWanted = askedMs < Math.max(this.#wantedUntilMs, this.#busyUntilMs);
@@ -184,6 +190,11 @@ export class ReplicaAges {
     for (const reply of this.#unanswered.splice(0)) reply(answerOf(own));
     if (!isDue) return;
     this.#cancelPoll = clock.after(pollEveryMs, () => this.#poll());
+    this.#ask(askedMs, own);
+  }
+
+  #ask(askedMs: number, own: Omit<Report, 'askedMs'>): void {
+    const { self, calls, peers, shards } = this.#o;
     this.#keep(self, { askedMs, ...own });
     for (const peer of peers()) {
       calls.call(peer, kind.logPositions, [], { timeoutMs: recentMsMax, isPatient: false }, (ending) => {

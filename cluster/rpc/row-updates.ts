@@ -1,11 +1,12 @@
 /**
  * Notifies subscribers on any node that a row of an actor changed, for clients that wait for mailbox updates.
  *
- *     local replica      ── entries applied? ──> the row's checksum differs ──────────┐
- *     no local replica   ── all such rows at once ──> their leaders ── checksums ─────┴──> changed
+ *     current replica    ── entries applied? ──> the row's checksum differs ──────────┐
+ *     none, or it lags   ── all such rows at once ──> their leaders ── checksums ─────┴──> changed
  *
  * Guarantees: a change is reported within `askEveryMs` plus a round trip, also across a failover or move. Writers pay nothing.
- * A new subscriber is notified once, because it may have missed a change.
+ * A new subscriber is notified once, because it may have missed a change. Whatever fails, a subscriber is either notified of a
+ * change within 15 seconds, or told that the shard is unreachable (`shard-doubts.ts`).
  * Leaves to others: finding what changed. This is only a hint; the subscriber reads from the leader.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
@@ -14,6 +15,7 @@ import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import { isKeyText, joinKey, type RowKey, statePrefix } from '../../runtime/store/keys.ts';
 import type { ReadableStore } from '../../runtime/store/layered-store.ts';
 import { coreMethod } from '../../runtime/threads/core-method.ts';
+import { ShardDoubts, type ShardDoubtsOptions } from './shard-doubts.ts';
 
 export interface RowUpdatesOptions {
   readonly clock: Clock;
@@ -23,7 +25,14 @@ export interface RowUpdatesOptions {
   readonly holds: (shard: ShardId) => boolean;
   /** Grows with whatever is applied to it. */
   readonly appliedIndex: (shard: ShardId) => number;
+  /** True if this node leads the shard, or its replica had all committed entries a moment ago. */
+  readonly isCurrent: (shard: ShardId) => boolean;
+  /** Gathers the proofs for the next calls of `isCurrent`. */
+  readonly askPeers: () => void;
   readonly leaderOf: (shard: ShardId) => NodeId | null;
+  /** True if the peer is up and still claims to lead the shard. */
+  readonly isLeading: (node: NodeId, shard: ShardId) => boolean;
+  readonly probe: ShardDoubtsOptions['probe'];
   /** @throws {OperationError} `unknownTopic`: an older node */
   readonly inspectAt: (node: NodeId, topic: string, argument: unknown) => Promise<unknown>;
 }
@@ -39,14 +48,19 @@ export const rowUpdatesBehind = coreMethod<void, boolean>('rowUpdatesBehind');
 
 const lookEveryMs = 150;
 const askEveryMs = 600;
+const looksPerCheck = 7;
 /** Of one question: 64 KiB at most. */
 const namesMax = 500;
 const partCharactersMax = 320;
 
+/** Receives true if the row may have changed, and false if this node can no longer tell. */
+type RowListener = (isReachable: boolean) => void;
+
 interface FollowedRow {
   readonly name: RowName;
   readonly key: RowKey;
-  readonly listeners: Set<() => void>;
+  readonly shard: ShardId;
+  readonly listeners: Set<RowListener>;
   /** Undefined: not looked at yet. */
   mark: number | undefined;
 }
@@ -55,6 +69,10 @@ interface FollowedShard {
   readonly rows: Map<RowKey, FollowedRow>;
   /** When it was looked at last; -1: a row was added since. */
   applied: number;
+  /** The result of `isCurrent` at the last check. */
+  isCurrent: boolean;
+  /** True if the leader has answered since the last check. */
+  isAnswered: boolean;
 }
 
 type Question = readonly [leader: NodeId, rows: readonly FollowedRow[]];
@@ -62,22 +80,34 @@ type Question = readonly [leader: NodeId, rows: readonly FollowedRow[]];
 export class RowUpdates {
   readonly #o: RowUpdatesOptions;
   readonly #shards = new Map<ShardId, FollowedShard>();
+  readonly #doubts: ShardDoubts;
   #cancel: (() => void) | null = null;
+  #looks = 0;
   #lastAskedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: RowUpdatesOptions) {
     this.#o = options;
+    this.#doubts = new ShardDoubts({
+      probe: options.probe,
+      maybeChanged: (shard) => this.#notifyAll(shard),
+      unreachable: (shard) => this.#notifyAll(shard),
+    });
   }
 
   /** @returns what ends it */
-  follow(name: RowName, changed: () => void): () => void {
+  follow(name: RowName, changed: RowListener): () => void {
     const key = this.#keyOf(name);
     const shard = this.#o.shardOf(name[0], name[1]);
-    const followed = this.#shards.get(shard) ?? { rows: new Map<RowKey, FollowedRow>(), applied: -1 };
+    const followed = this.#shards.get(shard) ?? {
+      rows: new Map<RowKey, FollowedRow>(),
+      applied: -1,
+      isCurrent: true,
+      isAnswered: false,
+    };
     this.#shards.set(shard, followed);
-    const row = followed.rows.get(key) ?? { name, key, listeners: new Set(), mark: undefined };
+    const row = followed.rows.get(key) ?? { name, key, shard, listeners: new Set(), mark: undefined };
     followed.rows.set(key, row);
-    const own = (): void => changed();
+    const own: RowListener = (isReachable) => changed(isReachable);
     row.listeners.add(own);
     row.mark = undefined;
     followed.applied = -1;
@@ -88,6 +118,7 @@ export class RowUpdates {
       followed.rows.delete(key);
       if (followed.rows.size > 0) return;
       this.#shards.delete(shard);
+      this.#doubts.forget(shard);
       if (this.#shards.size > 0) return;
       this.#cancel?.();
       this.#cancel = null;
@@ -119,17 +150,31 @@ export class RowUpdates {
   #later(): () => void {
     return this.#o.clock.after(lookEveryMs, () => {
       this.#cancel = this.#later();
+      if (++this.#looks % looksPerCheck === 0) this.#check();
       this.#look();
     });
+  }
+
+  #check(): void {
+    for (const [shard, followed] of [...this.#shards]) {
+      followed.isCurrent = this.#o.isCurrent(shard);
+      if (followed.isCurrent || followed.isAnswered) this.#doubts.proven(shard);
+      else this.#doubts.unproven(shard);
+      followed.isAnswered = false;
+    }
+    this.#o.askPeers();
   }
 
   #look(): void {
     const { holds, appliedIndex, clock } = this.#o;
     const elsewhere: FollowedRow[] = [];
     for (const [shard, followed] of [...this.#shards]) {
-      if (!holds(shard)) {
+      if (!holds(shard) || !followed.isCurrent) {
         elsewhere.push(...followed.rows.values());
         followed.applied = -1;
+        // A new subscriber would otherwise hear nothing.
+        if (this.#doubts.isUnreachable(shard))
+          for (const row of [...followed.rows.values()]) this.#marked(row, row.mark ?? 0);
         continue;
       }
       const applied = appliedIndex(shard);
@@ -143,9 +188,8 @@ export class RowUpdates {
   }
 
   *#questionsAbout(rows: readonly FollowedRow[]): Generator<Question> {
-    const byLeader = Map.groupBy(rows, ({ name: [kind, key] }) => this.#o.leaderOf(this.#o.shardOf(kind, key)));
+    const byLeader = Map.groupBy(rows, ({ shard }) => this.#o.leaderOf(shard));
     for (const [leader, asked] of byLeader) {
-      // Nobody leads it just now: nothing changes.
       if (leader === null) continue;
       for (let at = 0; at < asked.length; at += namesMax) yield [leader, asked.slice(at, at + namesMax)];
     }
@@ -157,20 +201,33 @@ export class RowUpdates {
       const marks = await this.#o.inspectAt(leader, rowMarksTopic, names);
       if (!Array.isArray(marks)) return;
       for (const [at, mark] of (marks as readonly unknown[]).entries()) {
-        if (typeof mark === 'number' && rows[at] !== undefined) this.#marked(rows[at], mark);
+        const row = rows[at];
+        if (typeof mark !== 'number' || row === undefined) continue;
+        this.#marked(row, mark);
+        // A former leader answers too, from a replica that may be cut off.
+        const followed = this.#shards.get(row.shard);
+        if (followed?.isAnswered === false) followed.isAnswered = this.#o.isLeading(leader, row.shard);
       }
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
       // It is of before this was known: whoever follows has to look for himself.
-      if (error.code === 'unknownTopic')
-        for (const { listeners } of rows) for (const changed of [...listeners]) changed();
+      if (error.code === 'unknownTopic') for (const row of rows) this.#notify(row);
     }
   }
 
   #marked(row: FollowedRow, mark: number): void {
     if (mark === row.mark) return;
     row.mark = mark;
-    for (const changed of [...row.listeners]) changed();
+    this.#notify(row);
+  }
+
+  #notifyAll(shard: ShardId): void {
+    for (const row of [...(this.#shards.get(shard)?.rows.values() ?? [])]) this.#notify(row);
+  }
+
+  #notify({ shard, listeners }: FollowedRow): void {
+    const isReachable = !this.#doubts.isUnreachable(shard);
+    for (const changed of [...listeners]) changed(isReachable);
   }
 
   #keyOf([kind, key, row]: RowName): RowKey {

@@ -181,6 +181,26 @@ void test('a watch yields each different answer, and polls after a transient err
   await assert.rejects(watch.next(), { code: 'badValue' });
 });
 
+void test('a watch with timeoutMs outlasts silence and a short outage, and ends in a longer one', async () => {
+  const world = await counterWorld();
+  const watch = world.handle.watch('value', undefined, { timeoutMs: 12_000 })[Symbol.asyncIterator]();
+  await watch.next();
+  let ending: unknown;
+  void watch.next().catch((error: { code: string }) => (ending = error.code));
+  await world.pass(5_000, 10);
+
+  world.deploy({ ...counter, queries: {} });
+  await world.pass(5_000, 2);
+  world.deploy(counter);
+  await world.pass(5_000, 4);
+  assert.equal(ending, undefined);
+
+  world.deploy({ ...counter, queries: {} });
+  await world.pass(5_000, 4);
+  assert.equal(ending, 'notReached');
+  assert.throws(() => world.handle.watch('value', undefined, { timeoutMs: -1 }), { code: 'badArgument' });
+});
+
 for (const ending of ['return', 'abort', 'close', 'failure']) {
   void test(`a waiting watch ends on ${ending}, and leaves no timer`, async () => {
     const world = await counterWorld();

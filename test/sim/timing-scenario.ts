@@ -18,15 +18,15 @@ export class TimingScenario {
   readonly world: SimWorld;
   readonly #shards: readonly ShardId[] = Array.from({ length: groupCount(shardCount) }, (_, i) => shardId(i));
 
-  private constructor(seed: number, nodes: number) {
+  private constructor(seed: number, nodes: number, standbys: number) {
     const drawn = drawPlan(seed, { nodes, profile: 'quiet', forming: 'founded' });
     const usual = { witness: null, replicas: 3, repairAfterMs: 0, limits: {}, batchesKept: 256 };
-    this.world = new SimWorld({ ...drawn, ...usual, shardCount, attemptMs: commandMsMax, faults: [] }, null);
+    this.world = new SimWorld({ ...drawn, ...usual, standbys, shardCount, attemptMs: commandMsMax, faults: [] }, null);
   }
 
   /** Forms the cluster on a LAN, and waits until its leaders are in place. */
-  static async formed(seed: number, nodes = 3): Promise<TimingScenario> {
-    const scenario = new TimingScenario(seed, nodes);
+  static async formed(seed: number, nodes = 3, standbys = 0): Promise<TimingScenario> {
+    const scenario = new TimingScenario(seed, nodes, standbys);
     const { world } = scenario;
     for (const machine of world.machines) world.start(machine);
     await runPhase(world, 'forming', formCluster(world, world.newCore('form')), 60_000, () => null);

@@ -272,7 +272,7 @@ export const mailboxes = defineActor<MailboxProtocol>('mailbox');
 export const messagesBehind = (folderId: FolderId, afterUid: Uid, limit: number) =>
   ({ kind: 'messagesIn', folderId, ranges: [[afterUid + 1, 0xffff_ffff]], limit }) as const;
 
-/** To be followed by `CoreApi.subscribe`, on any node: published when it may have changed. Its head changes with all in it. */
+/** The topic of a mailbox's head, which changes with all in it. Publishes true after a possible change, and false if this node cannot tell. */
 export const updatesTopicOf = (mailboxId: string): string => `row ${mailboxes.kind} ${mailboxId} h`;
 
 /** Returns null in place of the answer if an older node leads the mailbox. Such a cluster has no shares or included scripts. */

@@ -140,6 +140,12 @@ export class Liveness implements TransportEvents, LinkTiming {
     return hearsLeader(this.#state, group);
   }
 
+  /** True if the peer is alive and claims to lead the group. */
+  isLeading(node: NodeId, group: ShardId): boolean {
+    const peer = this.#state.detector.peers.get(node);
+    return peer?.isAlive === true && peer.claims.termOf(group) !== undefined;
+  }
+
   isAlive(node: NodeId): boolean {
     return node === this.#options.self || this.#state.detector.peers.get(node)?.isAlive === true;
   }

@@ -13,7 +13,7 @@ function starting(others: readonly NodeId[]) {
   const is = { leader: null as NodeId | null, status: 'unknown', open: false };
   const cluster = {
     host: { serves: (shard: number) => shard === 0, status: () => [0, 1].map((n) => ({ shard: shardId(n) })) },
-    liveness: { peers: () => others.map((node) => ({ node, status: is.status })) },
+    liveness: { peers: () => others.map((node) => ({ node, status: is.status })), isLeading: () => true },
     leaderOf: () => is.leader,
   };
   void leadersFound(cluster, clock).then(() => (is.open = true));
@@ -43,13 +43,13 @@ void test('start: where the others are down they open after a second, and those 
 
 void test('cut off: told after some seconds without any leader, never of a node that has reached none yet', () => {
   const clock = new FakeClock();
-  const is = { serves: false, status: 'unknown' };
+  const is = { serves: false, status: 'unknown', leads: true };
   const cluster = {
     host: {
       serves: (shard: number) => is.serves && shard === 0,
       status: () => [0, 1].map((n) => ({ shard: shardId(n) })),
     },
-    liveness: { peers: () => [{ node: n2, status: is.status }] },
+    liveness: { peers: () => [{ node: n2, status: is.status }], isLeading: () => is.leads },
     leaderOf: () => n2,
   };
   const told: (string | null)[] = [];
@@ -63,8 +63,9 @@ void test('cut off: told after some seconds without any leader, never of a node 
   assert.deepEqual(toldIn(1, { status: 'alive' }), []);
   assert.deepEqual(toldIn(2, { status: 'dead' }), [], 'an election is no reason');
   assert.deepEqual(toldIn(10, { serves: true }), [], 'nor are some shards without a leader');
-  assert.match(toldIn(10, { serves: false }).join('|'), /^this node cannot reach any shard leader[^|]*$/);
+  assert.match(toldIn(10, { serves: false }).join('|'), /^this node cannot reach the leaders of most shards[^|]*$/);
   assert.deepEqual(toldIn(10, { status: 'alive' }), [null]);
+  assert.equal(toldIn(10, { leads: false }).length, 1, 'the peer answers, but has stepped down');
   end();
   assert.deepEqual(toldIn(10, { status: 'dead' }), []);
 });

@@ -14,7 +14,7 @@ const name: RowName = ['mailbox', 'ann', 'h'];
 /** Two nodes: `here`, with a copy or without, and `leader`. */
 function twoNodes(holdsHere: boolean) {
   const clock = new FakeClock();
-  const state = { index: 1, holdsHere, asked: 0, isOld: false, isLagging: false };
+  const state = { index: 1, holdsHere, asked: 0, isOld: false, isLagging: false, isDeposed: false };
   const rows = new Map<RowKey, Uint8Array>();
   const newsOf = (isLeader: boolean): RowUpdates =>
     new RowUpdates({
@@ -23,7 +23,11 @@ function twoNodes(holdsHere: boolean) {
       shardOf: () => shard,
       holds: () => isLeader || state.holdsHere,
       appliedIndex: () => state.index,
+      isCurrent: () => isLeader || state.holdsHere,
+      askPeers: () => undefined,
       leaderOf: () => nodeId('leader'),
+      isLeading: () => !state.isDeposed,
+      probe: (_shard, done) => done(false),
       inspectAt: async (_node, _topic, argument) => {
         state.asked++;
         if (state.isOld) throw topicUnknown('rowMarks');
@@ -97,6 +101,29 @@ void test('a node is behind while its replica lacks a change that the leader has
   await pass(1_000);
   assert.equal(await here.isBehind(), false);
   end();
+});
+
+void test('the answers of a former leader prove nothing, and a later subscriber is told so at once', async () => {
+  const { here, state, pass } = twoNodes(false);
+  const [first, second]: [boolean[], boolean[]] = [[], []];
+  const ends = [here.follow(name, (isReachable) => first.push(isReachable))];
+  await pass(15_000);
+  state.isDeposed = true;
+  await pass(15_000);
+  assert.deepEqual(first, [true, false]);
+
+  ends.push(here.follow(['mailbox', 'bob', 'h'], (isReachable) => second.push(isReachable)));
+  await pass(200);
+  state.isDeposed = false;
+  await pass(2_000);
+  assert.deepEqual(
+    [first, second],
+    [
+      [true, false, true],
+      [false, true],
+    ],
+  );
+  for (const end of ends) end();
 });
 
 void test('a leader of before does not know the question: whoever follows looks for himself', async () => {

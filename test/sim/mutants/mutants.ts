@@ -425,6 +425,12 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
     edits: [{ file: 'cluster/replication/host.ts', find: 'if (reads.hasSettled) this.#wake();', put: '' }],
   },
   {
+    name: 'row updates: a silent replica counts as current',
+    testFile: 'test/sim/stale-subscribers.test.ts',
+    seenAs: /a subscriber on \w+ is stale/,
+    edits: [{ file: 'cluster/rpc/row-updates.ts', find: 'this.#o.isCurrent(shard);', put: 'this.#o.holds(shard);' }],
+  },
+  {
     name: 'reverted disk: logs not compared',
     testFile: 'test/sim/reverted-disk.test.ts',
     seenAs: /n1 commitsLost/,

@@ -12,7 +12,7 @@ import { tellMessages } from '../message-answers.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
 import { BadSyntax } from '../../../mail/bad-syntax.ts';
 import { type FetchItem, parseFetch } from '../syntax/fetch-items.ts';
-import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
+import { formatRanges, lastOne, rangesOf } from '../syntax/sequence-set.ts';
 
 export const fetch = command({
   needs: 'selection',
@@ -30,6 +30,8 @@ export const fetch = command({
     if (isVanishedWanted && !(isUid && dialogue.enabled.has('QRESYNC')))
       throw new BadSyntax('VANISHED requires UID FETCH and ENABLE QRESYNC');
     if (page !== null && !isUid) throw new BadSyntax('PARTIAL requires UID FETCH');
+    // A range up to `*` is how some clients poll for new mail.
+    if (changedSince === null && set.ranges.some((range) => range.includes(lastOne))) await folder.syncIfOld();
     let chosen = chosenMessages(selection, set, isUid);
     // RFC 9394 §3.4: the page is chosen before CHANGEDSINCE applies.
     if (page !== null) chosen = pageOf(chosen, page);

@@ -1,5 +1,6 @@
 /** IDLE (RFC 9051 §6.3.13): sends updates as they happen, until the client sends DONE. */
 import { updatesTopicOf } from '../../../user-data/mailbox/protocol.ts';
+import { leaveCutOff, pollSelected } from '../cut-off.ts';
 import { command, type Dialogue, SessionOver } from '../dialogue.ts';
 import { confirmRightsOrLeave } from '../sharing/selection-rights.ts';
 import { BadSyntax } from '../../../mail/bad-syntax.ts';
@@ -8,14 +9,17 @@ export const idle = command({
   needs: 'login',
   async run(dialogue) {
     const folder = dialogue.selection?.folder;
-    await folder?.sync();
+    await pollSelected(dialogue);
     if (dialogue.notifier !== null) {
       // RFC 5465 §4: only the events of NOTIFY are sent, and delayed expunges are now allowed.
       dialogue.notifier.checkSelected();
       return await waitForDone(dialogue);
     }
     const updates = new IdleUpdates(dialogue);
-    const end = folder?.onUpdate(() => updates.tell());
+    const end = folder?.onUpdate(
+      () => updates.tell(),
+      () => leaveCutOff(dialogue),
+    );
     // A change of rights changes no message, so the mirror does not report it.
     const isShared = folder !== undefined && dialogue.selection?.rightsReadMs != null;
     const endWatch = isShared

@@ -1,4 +1,5 @@
 /** NOTIFY (RFC 5465 §3.1). A command that fails leaves the previous notifications in place. */
+import { pollSelected } from '../cut-off.ts';
 import { command } from '../dialogue.ts';
 import { parseNotify } from '../notify/request.ts';
 
@@ -17,7 +18,7 @@ export const notify = command({
     try {
       await notifier.start();
       // The command implies a NOOP.
-      await dialogue.selection?.folder.sync();
+      await pollSelected(dialogue);
     } catch (error) {
       notifier.stop();
       throw error;

@@ -2,7 +2,7 @@
 import type { Uid } from '../../../user-data/mailbox/protocol.ts';
 import { command, requireSelection } from '../dialogue.ts';
 import { threadMessages } from '../search/order/thread.ts';
-import { reportUpdates } from '../search/search-answer.ts';
+import { catchUp, reportUpdates } from '../search/search-answer.ts';
 import { engineArguments } from '../search/search.ts';
 import { parseThread } from '../syntax/sort-arguments.ts';
 
@@ -13,6 +13,7 @@ export const thread = command({
   parse: parseThread,
   async run(dialogue, { key, algorithm, hasModSeq }, isUid) {
     if (hasModSeq) dialogue.enable('CONDSTORE');
+    await catchUp(dialogue);
     const selection = requireSelection(dialogue);
     const numberOf = (uid: Uid): number => (isUid ? uid : selection.folder.sequenceOf(uid));
     const threads = await dialogue.edge.searches.thread(...engineArguments(dialogue, selection, key), (all) =>

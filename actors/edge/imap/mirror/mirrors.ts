@@ -6,12 +6,13 @@
  */
 import type { Principal } from '../../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';
-import { OperationError } from '../../../../runtime/base/errors.ts';
+import { OperationError, tryLater } from '../../../../runtime/base/errors.ts';
 import { afterInHand } from '../../../../runtime/base/work-in-hand.ts';
 import { scaledToMemory } from '../../../../runtime/base/memory.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { decodeOutline } from '../../../mail/mime/outline.ts';
 import {
+  type Folder,
   type FolderId,
   mailboxes,
   type ModSeq,
@@ -33,11 +34,16 @@ const restingMax = 200;
 const restingMessagesMax = 1_000_000;
 /** Between two looks at a mailbox that changes all the time. */
 const lookEveryMs = 100;
+/** A read that takes longer is watched, which a normal one need not pay for. */
+const slowReadMs = 1_000;
 /** After a failure, optional outlines are skipped for a while, so that a long FETCH waits only once. */
 const optionalOutline = { timeoutMs: 3_000, skippedMs: 15_000 } as const;
 
 /** Some 20,000 messages without their bodies. */
 const memoryBytesMax = 32 * 1024 * 1024;
+
+const mailboxNotReached = (): OperationError =>
+  tryLater('notReached', { problem: 'This server cannot reach the mailbox.', fix: 'reconnect, or try again later.' });
 
 interface OpenMirror {
   readonly mirror: MailboxMirror;
@@ -65,7 +71,7 @@ export class Mirrors {
     open.sessions++;
     const close = (): void => this.#close(mailboxId, open);
     try {
-      const facts = await open.mirror.sync(folderName);
+      const facts = await open.updates.read(folderName);
       if (facts !== null) return new SelectedFolder(this.#sourceOf(open, close), facts);
     } catch (error) {
       close();
@@ -82,7 +88,8 @@ export class Mirrors {
       mirror,
       close,
       known: (folderId) => this.#memory.of(mirror.mailboxId, folderId),
-      follow: (changed) => updates.follow(changed),
+      follow: (changed, unreachable) => updates.follow(changed, unreachable),
+      sync: (ageMsMax) => updates.sync(ageMsMax),
       read: (folderId, uids) => pagesOf(core, mirror.mailboxId, folderId, uids),
       outline: outlineReader(this.#o, mirror.mailboxId),
       vanished: async (folderId: FolderId, since: ModSeq): Promise<readonly Uid[] | null> =>
@@ -118,7 +125,10 @@ export class Mirrors {
 class UpdateWatcher {
   readonly #mirror: MailboxMirror;
   readonly #o: MirrorsOptions;
-  #followers = 0;
+  /** The `unreachable` function of each follower. */
+  readonly #followers = new Set<() => void>();
+  /** When the latest successful read began. */
+  #readMs = Number.NEGATIVE_INFINITY;
   #end: (() => void) | null = null;
   #isLooking = false;
   #isAsked = false;
@@ -128,13 +138,44 @@ class UpdateWatcher {
     this.#o = options;
   }
 
-  follow(changed: () => void): () => void {
-    this.#followers++;
-    this.#end ??= this.#o.core.subscribe(updatesTopicOf(this.#mirror.mailboxId), () => this.#look());
+  async read(folderName: string | null = null): Promise<Folder | null> {
+    const startMs = this.#o.clock.monotonicMs();
+    const folder = await this.#mirror.sync(folderName);
+    this.#readMs = Math.max(this.#readMs, startMs);
+    return folder;
+  }
+
+  /** Fails once the mailbox counts as unreachable, because a read can wait behind another that has yet to time out. */
+  async sync(ageMsMax: number): Promise<void> {
+    const { core, clock } = this.#o;
+    if (clock.monotonicMs() - this.#readMs < ageMsMax) return;
+
+    const unreachable = Promise.withResolvers<never>();
+    let end = clock.after(slowReadMs, () => {
+      try {
+        end = core.subscribe(updatesTopicOf(this.#mirror.mailboxId), (isReachable) => {
+          if (isReachable === false) unreachable.reject(mailboxNotReached());
+        });
+      } catch (error) {
+        // Beyond the thread's limit on subscriptions, the timeout of the read remains.
+        if (!(error instanceof OperationError)) throw error;
+      }
+    });
+    await Promise.race([this.read(), unreachable.promise]).finally(() => end());
+  }
+
+  follow(changed: () => void, unreachable: () => void): () => void {
+    this.#end ??= this.#o.core.subscribe(updatesTopicOf(this.#mirror.mailboxId), (isReachable) => {
+      if (isReachable === false) for (const tell of [...this.#followers]) tell();
+      else this.#look();
+    });
+    const own = (): void => unreachable();
+    this.#followers.add(own);
     const end = this.#mirror.onChanged(changed);
     return () => {
       end();
-      if (--this.#followers > 0) return;
+      this.#followers.delete(own);
+      if (this.#followers.size > 0) return;
       this.#end?.();
       this.#end = null;
     };
@@ -148,10 +189,9 @@ class UpdateWatcher {
     let hasFailed = false;
     const resume = (): void => {
       this.#isLooking = false;
-      if (this.#isAsked && this.#followers > 0) this.#look();
+      if (this.#isAsked && this.#followers.size > 0) this.#look();
     };
-    this.#mirror
-      .sync()
+    this.read()
       .catch((error: unknown) => {
         if (!(error instanceof OperationError)) throw error;
         // Its shard has no leader just now: there may be news all the same.

@@ -41,11 +41,14 @@ export interface FolderSource {
   outline(hash: string, isOptional: boolean): Promise<Outline | null>;
   vanished(folderId: FolderId, since: ModSeq): Promise<readonly Uid[] | null>;
   /** Calls `changed` after whatever the mirror learns, and has it learn soon what happens elsewhere. */
-  follow(changed: () => void): () => void;
+  follow(changed: () => void, unreachable: () => void): () => void;
+  /** Reads the changes of the mailbox, unless a read began less than `ageMsMax` ago and succeeded. */
+  sync(ageMsMax: number): Promise<void>;
   close(): void;
 }
 
 const pageMessages = 500;
+const freshMsMax = 1_000;
 
 export class SelectedFolder {
   readonly mailboxId: string;
@@ -249,7 +252,12 @@ export class SelectedFolder {
 
   /** Asks the mailbox what has happened up to now. Shows nothing by itself: `refresh` does. */
   async sync(): Promise<void> {
-    await this.#source.mirror.sync();
+    await this.#source.sync(0);
+  }
+
+  /** Like `sync`, but a burst of commands shares one read. For commands that are answered from memory. */
+  async syncIfOld(): Promise<void> {
+    await this.#source.sync(freshMsMax);
   }
 
   /**
@@ -284,11 +292,12 @@ export class SelectedFolder {
   /**
    * Calls `listener` when `refresh` would have something to tell: for IDLE. Ends with the function. What happens elsewhere is
    * known within a second.
+   * @param unreachable called if this node has been unable to follow the mailbox for some seconds
    */
-  onUpdate(listener: () => void): () => void {
+  onUpdate(listener: () => void, unreachable: () => void): () => void {
     const end = this.#source.follow(() => {
       if (this.#hasUpdates()) listener();
-    });
+    }, unreachable);
     this.#ends.add(end);
     return () => {
       // Once: `close` may have come first, and who follows the mailbox is counted.

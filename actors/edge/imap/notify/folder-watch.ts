@@ -3,6 +3,7 @@
  *
  * A change of a mailbox causes one read of its folders, together with the user's rights. It reads no message. Mailboxes are read
  * independently and in the background, so one that is unavailable delays neither the others nor the session's commands.
+ * The session ends if the user's own mailbox is unreachable.
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { afterInHand } from '../../../../runtime/base/work-in-hand.ts';
@@ -14,6 +15,7 @@ import {
   type ShareLink,
   updatesTopicOf,
 } from '../../../user-data/mailbox/protocol.ts';
+import { leaveCutOff } from '../cut-off.ts';
 import { type Dialogue, requireAccount } from '../dialogue.ts';
 import { foldName, ownMailboxId } from '../folder-names.ts';
 import { reachesSharedFolders } from '../mailbox-filters.ts';
@@ -78,10 +80,10 @@ export class FolderWatch {
   }
 
   #add(mailboxId: string, link: ShareLink | null): WatchedMailbox {
-    const unsubscribe = this.#dialogue.edge.core.subscribe(
-      updatesTopicOf(mailboxId),
-      () => void this.#refresh(watched),
-    );
+    const unsubscribe = this.#dialogue.edge.core.subscribe(updatesTopicOf(mailboxId), (isReachable) => {
+      if (isReachable !== false) void this.#refresh(watched);
+      else if (link === null) leaveCutOff(this.#dialogue);
+    });
     const watched: WatchedMailbox = {
       mailboxId,
       link,

@@ -8,6 +8,7 @@
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { type Uid, updatesTopicOf } from '../../../user-data/mailbox/protocol.ts';
+import { leaveCutOff } from '../cut-off.ts';
 import { type Dialogue, Refusal, type Selection } from '../dialogue.ts';
 import { isSelected } from '../mailbox-filters.ts';
 import { tellMessages } from '../message-answers.ts';
@@ -75,7 +76,12 @@ export class Notifier {
     this.#ownUids.clear();
     if (selection === null || this.#request.selected === null) return;
     const { folder, rightsReadMs } = selection;
-    this.#selectionEnds = [folder.onUpdate(() => this.checkSelected())];
+    this.#selectionEnds = [
+      folder.onUpdate(
+        () => this.checkSelected(),
+        () => leaveCutOff(this.#dialogue),
+      ),
+    ];
     this.checkSelected();
     // A change of rights changes no message, so the mirror does not report it.
     if (rightsReadMs !== null)

@@ -26,6 +26,12 @@ export async function answerSearch(
   await reportUpdates(dialogue, form.key, form.isUid);
 }
 
+/** Brings the selected folder up to date before a search, so that the result lacks no new message. Other updates follow the result. */
+export async function catchUp(dialogue: Dialogue): Promise<void> {
+  await requireSelection(dialogue).folder.syncIfOld();
+  await dialogue.sendUpdates({ mayExpunge: false, mustAdd: true, withholdsFlags: true });
+}
+
 /** Runs a search of the selected folder, and sets `$` if the client asked for SAVE. */
 export async function findAndSave(
   dialogue: Dialogue,
@@ -37,6 +43,7 @@ export async function findAndSave(
   if (form.hasModSeq) dialogue.enable('CONDSTORE');
   let found: Uint32Array;
   try {
+    await catchUp(dialogue);
     found = await find();
   } catch (error) {
     // RFC 5182 §2.1: a search that fails leaves nothing in `$`.

@@ -42,13 +42,14 @@ export class StateFollower {
 
   /**
    * Calls `listener` once the states are known, and after each change, but never within this call.
+   * @param unreachable called if this node has been unable to follow the user's own mailbox for some seconds
    * @returns the function that ends it
    */
-  follow(user: User, listener: Listener): () => void {
+  follow(user: User, listener: Listener, unreachable?: () => void): () => void {
     const key = `${user.accountId} ${user.mailboxId}`;
     const followed = this.#users.get(key) ?? new FollowedUser(this.#shared, user);
     this.#users.set(key, followed);
-    followed.listeners.add(listener);
+    followed.listeners.set(listener, unreachable);
     if (followed.states !== null) {
       this.#shared.clock.soon(() => {
         if (followed.listeners.has(listener)) listener(followed.states!);
@@ -65,7 +66,8 @@ export class StateFollower {
 class FollowedUser {
   readonly shared: Shared;
   readonly user: User;
-  readonly listeners = new Set<Listener>();
+  /** Each with its `unreachable` function. */
+  readonly listeners = new Map<Listener, (() => void) | undefined>();
   states: States | null = null;
   readonly #own: FollowedMailbox;
   #shares: readonly FollowedMailbox[] = [];
@@ -96,7 +98,12 @@ class FollowedUser {
     const before = this.states;
     this.states = states;
     if (before !== null && changesBetween(before, states, pushedTypes) === null) return;
-    for (const listener of [...this.listeners]) listener(states);
+    for (const listener of [...this.listeners.keys()]) listener(states);
+  }
+
+  /** An unreachable share ends nothing, because the user would lose the updates of the other mailboxes with it. */
+  reportUnreachable(mailboxId: string): void {
+    if (mailboxId === this.user.mailboxId) for (const unreachable of [...this.listeners.values()]) unreachable?.();
   }
 }
 
@@ -175,7 +182,10 @@ class FollowedMailbox {
 
   #subscribe(): void {
     try {
-      this.#unsubscribe ??= this.#followed.shared.core.subscribe(updatesTopicOf(this.mailboxId), () => this.#refresh());
+      this.#unsubscribe ??= this.#followed.shared.core.subscribe(updatesTopicOf(this.mailboxId), (isReachable) => {
+        if (isReachable === false) this.#followed.reportUnreachable(this.mailboxId);
+        else this.#refresh();
+      });
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
     }

@@ -2,6 +2,7 @@
  * The push side of one EventSource or WebSocket.
  *
  * At most one StateChange is on its way to the client. Later changes are merged until it has left, so a slow reader costs no memory.
+ * The stream closes if this node cannot reach the user's mailbox, so that the client reconnects to another node.
  */
 import type { StateFollower } from '../../../jmap/push/follower.ts';
 import { changesBetween, pushStateOf, type States, statesKnownAt } from '../../../jmap/push/states.ts';
@@ -26,12 +27,16 @@ export class PushStream {
 
   constructor(follower: StateFollower, user: Parameters<StateFollower['follow']>[0], loaded: () => void) {
     let first: (() => void) | null = loaded;
-    const unfollow = follower.follow(user, (states) => {
-      this.states = states;
-      first?.();
-      first = null;
-      this.#flush();
-    });
+    const unfollow = follower.follow(
+      user,
+      (states) => {
+        this.states = states;
+        first?.();
+        first = null;
+        this.#flush();
+      },
+      () => this.close(),
+    );
     this.#cleanups = [unfollow];
   }
 

@@ -77,7 +77,7 @@ void test('who waits for news is told when there are some, and of nothing else',
   const { world, folder } = await withFolder(2);
   const client = new ToldClient(folder);
   let told = 0;
-  const end = folder.onUpdate(() => told++);
+  const end = folder.onUpdate(() => told++, assert.fail);
   assert.deepEqual(world.followed, [updatesTopicOf('box')]);
   world.publishNews();
   await settled();
@@ -107,7 +107,7 @@ void test('who waits for news is told when there are some, and of nothing else',
 void test('a mailbox that cannot be reached just now is looked at again', async () => {
   const { world, folder } = await withFolder(1);
   let told = 0;
-  folder.onUpdate(() => told++);
+  folder.onUpdate(() => told++, assert.fail);
   let failures = 2;
   world.beforeQuery = () => {
     if (failures-- > 0) throw tryLater('busy', 'later');

@@ -41,6 +41,15 @@ async function connect(t: TestContext, headers: object = cy.auth, protocol = 'jm
   return { ws, send, next, closed, request: (id = 'r') => (send({ '@type': 'Request', id, ...echo }), next()) };
 }
 
+void test('both kinds of stream end when the node cannot reach the mailbox', async (t) => {
+  const response = await events('types=*');
+  const closed = (await connect(t)).closed();
+
+  world.publish(updatesTopicOf(cy.caller.facts.mailboxId), false);
+  assert.equal(await closed, 1001);
+  assert.match(await response.text(), /^id: /);
+});
+
 void test('an event source sends the chosen types, and with Last-Event-ID what was missed', async () => {
   const query = 'types=Email,Todo&closeafter=state&ping=0';
   const response = await events(query);
