@@ -105,7 +105,7 @@ export interface ClusterFacts {
 
 export function factsOf(report: ClusterReport): ClusterFacts {
   const connectivity = new Connectivity(report);
-  const views = bestViews(report.groups);
+  const views = bestViews(report.groups, connectivity);
   const claims = bestClaims(report, connectivity);
   const all = Array.from({ length: report.shardCount + 1 }, (_, shard) =>
     shardFact(report, shard, views.get(shard), claims.get(shard), connectivity),
@@ -125,16 +125,20 @@ export function factsOf(report: ClusterReport): ClusterFacts {
 }
 
 /** A leader of a newer term knows more than any other; of one term, whoever has more committed. */
-function bestViews(groups: readonly GroupReport[]): ReadonlyMap<number, GroupReport> {
+function bestViews(groups: readonly GroupReport[], connectivity: Connectivity): ReadonlyMap<number, GroupReport> {
   const best = new Map<number, GroupReport>();
   for (const group of groups) {
     const before = best.get(group.shard);
-    if (before === undefined || knowsMore(group, before)) best.set(group.shard, group);
+    if (before === undefined || knowsMore(group, before, connectivity)) best.set(group.shard, group);
   }
   return best;
 }
 
-function knowsMore(one: GroupReport, other: GroupReport): boolean {
+function knowsMore(one: GroupReport, other: GroupReport, connectivity: Connectivity): boolean {
+  // A replica can lose an election and keep its newer term for as long as it has no link to the leader.
+  const serves = (leader: GroupReport, behind: GroupReport): boolean =>
+    leader.isServed && behind.leader === null && connectivity.isCut(leader.node, behind.node);
+  if (serves(one, other) || serves(other, one)) return serves(one, other);
   if (one.term !== other.term) return one.term > other.term;
   if (one.role !== other.role && (one.role === 'leader' || other.role === 'leader')) return one.role === 'leader';
   return one.committed > other.committed;

@@ -54,6 +54,24 @@ void test('a node that fails while it is asked through another is down, not cut 
   ]);
 });
 
+void test('a replica that has raised its term behind a cut link does not hide the leader', async () => {
+  const own = sample({ nodes: 'n1 n2 n3', dead: 'n3', leader: () => null });
+  const led = own.groups.map((group) => ({
+    ...group,
+    role: 'leader',
+    leader: 'n3',
+    isServed: true,
+    term: group.term - 1,
+  }));
+  const ask = (_node: string, topic: string, argument: unknown): Promise<unknown> => {
+    const asked = topic === 'statusRelay' ? (argument as { readonly topic: string }).topic : topic;
+    return Promise.resolve(asked === 'nodeHealth' ? healthy : asked === 'clusterLed' ? led : []);
+  };
+  assert.deepEqual(codesOf(await mergedReport(own, { ask, clock: new FakeClock(), waitMs: () => waitMs })), [
+    'linkDown n1 n3',
+  ]);
+});
+
 void test('a node behind one of 0.3.0, which relays nothing, is up and leads its shards', async () => {
   const own = sample({ nodes: 'n1 n2 n3', dead: 'n3', leader: (shard) => (shard % 2 === 0 ? 'n1' : null) });
   const report = await surveyed({ 'n2 statusRelay': topicUnknown('statusRelay') }, own);
