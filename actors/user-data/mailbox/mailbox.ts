@@ -348,6 +348,8 @@ export const mailbox: ActorKind<MailboxProtocol> = {
       'destroyEmailFolder',
       'reportSubmissions',
     ].includes(command),
+  // JMAP needs it before it can read the mailbox for the first time.
+  control: { whilePaused: (command) => (command.kind === 'prepareEmails' ? command : null) },
   leaps,
   defersColdTurns: true,
   // The rows of the search index, records, and annotations, which are the only lists of tuples.

@@ -127,8 +127,8 @@ async function markSeen(dialogue: Dialogue, { folder, isReadOnly, rights }: Sele
     try {
       await core.ask(ref, { ...change, uids: some, unchangedSince: null }, dialogue.options);
     } catch (error) {
-      // Mail stays readable while a region is lost or peers are awaited. The client is not told of a flag that was not set.
-      if (['secondRegionMissing', 'groupForming'].includes(errorData(error).code)) break;
+      // Mail stays readable while a region is lost, peers are awaited or the mailbox is paused. The client is not told of the flag.
+      if (['secondRegionMissing', 'groupForming', 'actorPaused'].includes(errorData(error).code)) break;
       throw error;
     }
   }
