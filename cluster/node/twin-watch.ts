@@ -194,7 +194,8 @@ export class TwinWatch {
     const where = address === '' ? '' : ` (it gave the address ${address})`;
     const outcome = verdict === 'copy' ? 'was refused' : 'is running, and it is not known which is the original';
     const what = `a second process with the identity of ${self}${where} ${outcome}`;
-    const cure = 'stop the machine that is the copy; to keep it as a test system, run "ringpost cluster fork" on it';
+    const cure =
+      'find out which machine is the copy, and stop it; to keep it for tests, run "ringpost cluster fork" on the copy';
     this.#last = { problem: { code: 'nodeCopied', what, cure }, atMs: clock.monotonicMs() };
     if (isLogged)
       this.#o.log.error({ code: 'nodeCopied', address }, explained({ problem: `${what}.`, fix: `${cure}.` }).text);

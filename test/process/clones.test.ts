@@ -69,6 +69,9 @@ async function startOriginals(t: TestContext) {
   await sendByHttp(n1, token, 'queued');
   await until('the relay defers', () => relay.lines.some((line) => line.startsWith('RCPT')), waitMsMax);
 
+  const copyAddresses = new Map<string, string>();
+  for (const { id } of cluster.nodes) copyAddresses.set(id, `127.0.0.1:${await steadyPort()}`);
+
   /** The relay tells a copy by the name in its EHLO. */
   const spawnCopy = async ({ id }: ClusterNode, dataDir: string, ...more: string[]): Promise<RingpostNode> => {
     const own = [
@@ -76,15 +79,15 @@ async function startOriginals(t: TestContext) {
       'submission.listen=off',
       'hostname=copy.example.org',
       `node.id=${id}`,
-      `mesh.listen=127.0.0.1:${await steadyPort()}`,
+      `mesh.listen=${copyAddresses.get(id)}`,
     ];
     return ownedBy(t, await RingpostNode.spawn({ dataDir, sets: [...own, ...more] }));
   };
-  return { directory, cluster, relay, script, spawnCopy };
+  return { directory, cluster, relay, script, copyAddresses, spawnCopy };
 }
 
 void test('copies of one, two and all nodes neither harm a loaded cluster nor send its mail', async (t) => {
-  const { directory, cluster, relay, script, spawnCopy } = await startOriginals(t);
+  const { directory, cluster, relay, script, copyAddresses, spawnCopy } = await startOriginals(t);
   const [n1, n2, n3] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
   const accepted: string[] = [];
   let isLoaded = true;
@@ -101,8 +104,10 @@ void test('copies of one, two and all nodes neither harm a loaded cluster nor se
 
   for (const copied of [[n1], [n2, n3], [n1, n2, n3]]) {
     for (const node of copied) copyDisk(node.life, pathOf(node, copied.length));
+    // The copies can link with each other, so two of them would have a quorum.
+    const dial = `mesh.dial=${copied.map(({ id }) => `${id}=${copyAddresses.get(id)}`).join(',')}`;
     const refusals = copied.map(async (node) =>
-      assertRefused(await spawnCopy(node, pathOf(node, copied.length)), `127.0.0.1:${node.meshPort}`),
+      assertRefused(await spawnCopy(node, pathOf(node, copied.length), dial), `127.0.0.1:${node.meshPort}`),
     );
     await Promise.all(refusals);
     await untilMoreAccepted();
