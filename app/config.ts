@@ -25,6 +25,7 @@ import { s3Config } from '../runtime/objects/s3/config.ts';
 import { shippingConfig } from '../runtime/observe/shipping/config.ts';
 import { telemetryConfig } from '../runtime/observe/tracing/config.ts';
 import { scrubConfig } from '../runtime/store/scrub/config.ts';
+import { watchdogConfig } from '../runtime/watchdog/config.ts';
 
 const parts = [
   nodeConfig,
@@ -52,6 +53,7 @@ const parts = [
   telemetryConfig,
   storeConfig,
   scrubConfig,
+  watchdogConfig,
   s3Config,
 ] as const;
 

@@ -18,6 +18,7 @@ import { freeBytesAt } from '../runtime/store/file-system.ts';
 import { filesSealerOf } from '../runtime/store/sealing/files-key.ts';
 import { logThreadName } from '../runtime/threads/log-thread.ts';
 import { runLogThread } from '../runtime/threads/log-thread-main.ts';
+import { watchTurns } from '../runtime/watchdog/watcher.ts';
 import { openLogConsumers } from './log-consumers.ts';
 import type { LogWorkerSeed } from './logs.ts';
 
@@ -25,6 +26,7 @@ await runLogThread<LogWorkerSeed>(async ({ config, shipping }, count) => {
   const { storeBytesMax: bytesMax, storeAgeMsMax: ageMsMax, level } = config.log;
   const node = config.node.id;
   const log = threadLogger(logThreadName, level);
+  if (config.watchdog.turnMsMax > 0) watchTurns((err) => log.error({ err }, 'the watchdog failed to check a turn'));
   const context = { clock, log, count };
   const segments = new Segments(join(resolve(config.data), logDirectoryName), () => filesSealerOf(config.data));
   const stopSealing = sealSegments(segments, clock, log);

@@ -27,7 +27,7 @@ import { RestingHeap } from '../runtime/threads/resting-heap.ts';
 import { announcedListeners, askListener, type Config } from './config.ts';
 import { features, kinds, hintedKinds } from './kinds.ts';
 import { kpisOf } from './kpis.ts';
-import type { NodeLogs } from './logs.ts';
+import { needsLogThread, type NodeLogs } from './logs.ts';
 import { metrics } from './metrics.ts';
 import type { Service } from '../runtime/node/service.ts';
 import { systemRandom } from '../runtime/base/random.ts';
@@ -76,6 +76,7 @@ export async function composeMailNode(given: NodeParts): Promise<ComposedNode<Se
   const group = config.join.peers.length === 0 ? null : await openGroupMember(given, () => composed);
   const composed: ComposedNode<Settings> = composeNode<Settings>({
     ...plainOptionsOf(given),
+    hasWatcher: needsLogThread(config),
     ...(group && { peerEndpoint: group.endpoint, conditions: [replicasCondition], isDefaultListen: false }),
     services: [
       { warnings: () => httpWarnings(config), readings: () => logs.readings(), close: () => unfollowSettings() },

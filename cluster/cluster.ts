@@ -59,6 +59,7 @@ import type { NoticeTransport } from './rpc/notice-transport.ts';
 import type { PeerCalls } from './rpc/peer-calls.ts';
 import type { ReplicaAges } from './rpc/replica-ages.ts';
 import type { ShardRouter } from './rpc/shard-router.ts';
+import { shareStrikes } from './rpc/strike-sharing.ts';
 import { commitsLost } from './replication/codes.ts';
 
 export class Cluster implements CoreCluster {
@@ -164,6 +165,13 @@ export class Cluster implements CoreCluster {
       this.#tellCandidates(shard, configuration);
     }
     this.#stops.push(this.hints.follow(engine));
+    shareStrikes({
+      guard: engine.guard,
+      calls: this.calls,
+      clock: this.#o.parts.clock,
+      peers: () => this.liveness.peers().map(({ node }) => node),
+      isSupported: () => isOn(this.membership.map, '0.4.0'),
+    });
     this.membership.start();
     this.liveness.start();
     this.mover.start();

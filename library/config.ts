@@ -7,6 +7,7 @@ import type { ConfigOf } from '../runtime/config/schema.ts';
 import { dnsConfig, nodeConfig, storeConfig } from '../runtime/node/config.ts';
 import { telemetryConfig } from '../runtime/observe/tracing/config.ts';
 import { scrubConfig } from '../runtime/store/scrub/config.ts';
+import { watchdogConfig } from '../runtime/watchdog/config.ts';
 import { operationsConfig } from './operations/config.ts';
 
 const parts = [
@@ -17,6 +18,7 @@ const parts = [
   discoveryConfig,
   storeConfig,
   scrubConfig,
+  watchdogConfig,
   telemetryConfig,
   operationsConfig,
 ] as const;

@@ -22,6 +22,7 @@ import {
 import { actorErrorOf } from './errors.ts';
 import { requireReserve, requireSpace } from './full-store.ts';
 import {
+  forgetInterruptedHandler,
   HandlerRun,
   HandlerTurn,
   HandlerView,
@@ -100,6 +101,7 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
     rowVersion: 1,
     // `full-store.ts` decides after the handler has run.
     runsOnFullDisk: () => true,
+    interrupted: forgetInterruptedHandler,
     // The rows that hold the application's values are arrays that end with an encoded value.
     isLargeRow: (row) => Array.isArray(row) && encodedBytes(row.at(-1) as Encoded) > cachedBytesMax,
     command(turn: EngineTurn, command: Message | EffectMessage) {

@@ -78,6 +78,10 @@ export function putTimerPayload(turn: EngineTurn, storedName: string, payload: E
 
 let running: HandlerRun | null = null;
 
+export function forgetInterruptedHandler(): void {
+  running = null;
+}
+
 /** A call from a handler would re-enter the engine, and would take effect even if the turn did not. */
 export function refuseInHandler(): void {
   running?.guard(() => {

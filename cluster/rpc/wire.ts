@@ -35,6 +35,7 @@ export const kind = {
   logPositions: 13,
   watch: 14,
   watched: 15,
+  strikes: 16,
 } as const;
 
 export const kindCharactersMax = 64;

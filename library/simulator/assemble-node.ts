@@ -70,6 +70,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard }: Opened
   const engine = new Engine({
     isRestored: readSavedTime(place.tree)?.isRestored === true,
     kinds: place.kinds,
+    watchdog: place.watchdog,
     shardCount,
     store,
     log,

@@ -13,6 +13,7 @@ import type { Transport } from '../../cluster/mesh/transport.ts';
 import type { MetadataClient } from '../../cluster/membership/metadata-client.ts';
 import type { Configuration } from '../../cluster/raft/protocol.ts';
 import type { GroupCommit, ShardLog } from '../../runtime/actor/log.ts';
+import type { Watchdog } from '../../runtime/actor/turn-guard.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { Limits } from '../../runtime/base/limits.ts';
@@ -64,6 +65,7 @@ export interface NodePlace {
   readonly freeBytesMin: number;
   readonly events: LogEvents & NodeEvents;
   readonly cluster: ClusterPlace;
+  readonly watchdog?: Watchdog;
   readonly observe?: (commit: GroupCommit) => void;
   /** Connects the services of an application before the engine starts. The core has no data directory and no LMDB. */
   readonly attach?: (core: Core) => Pick<CoreTargetOptions, 'topics' | 'inspections' | 'counts'>;

@@ -40,7 +40,7 @@ export class Activation {
   /** Entries of this activation that are not committed yet. */
   uncommittedEntries = 0;
   lastUsedMs: number;
-  volatile: unknown;
+  #volatile: unknown;
   /**
    * Where a range was read from, and the first row that was there. Who clears rows from the front begins at the same place each
    * time, and the store would step again over all that it has deleted since its last checkpoints.
@@ -53,7 +53,11 @@ export class Activation {
     this.shard = shard;
     this.prefix = prefix;
     this.lastUsedMs = nowMs;
-    this.volatile = kind.activate?.();
+  }
+
+  /** Created by the first handler that needs it, so that `activate` runs under the guard of that turn. */
+  get volatile(): unknown {
+    return (this.#volatile ??= this.kind.activate?.());
   }
 
   get isIdle(): boolean {
@@ -134,6 +138,6 @@ export class Activation {
 
   /** After a handler failed in a way that it did not choose, nothing that it kept in memory is believed. */
   resetVolatile(): void {
-    this.volatile = this.kind.activate?.();
+    this.#volatile = undefined;
   }
 }

@@ -204,6 +204,8 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   bodyHeldSinceMs?(view: View, tag: string): number | undefined;
   /** Creates the in-memory state of a new activation. */
   activate?(): A;
+  /** Called after a handler was interrupted. Its `finally` blocks have not run. */
+  interrupted?(): void;
   /**
    * Lets a command or a timer be abandoned and run again when it needs rows from the disk, so that other actors do not wait for
    * them. Its handlers must change nothing but the turn.

@@ -117,3 +117,21 @@ export const wrongShard = (kind: string, key: string): OperationError =>
     problem: `Actor ${kind} ${key} does not belong to the shard it was sent to.`,
     fix: 'check that all nodes have the same shard count.',
   });
+
+/** @param reason completes "The handler …" */
+export const turnInterrupted = (turn: string, reason: string): OperationError =>
+  refused('turnInterrupted', {
+    problem: `The handler of the ${turn} ${reason}. The turn was discarded.`,
+    fix: "correct the handler, whose stack is in a node's log. If it needs more time, raise watchdog.turnMsMax.",
+  });
+export const isTurnInterrupted = (error: unknown): boolean =>
+  error instanceof OperationError && error.code === 'turnInterrupted';
+
+export const turnDelayed = (turn: string): OperationError =>
+  tryLater('turnDelayed', {
+    problem: `The ${turn} is held back, because earlier attempts did not end.`,
+    fix: 'try again later, and see the logs of the nodes for the cause.',
+  });
+/** True if a notice or timer has to wait for another attempt, and has not failed. */
+export const isTurnDelayed = (error: unknown): boolean =>
+  error instanceof OperationError && error.code === 'turnDelayed';

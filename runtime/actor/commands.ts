@@ -271,7 +271,9 @@ export class Commands {
     const turn = runner.begin(activation, request.principal, request.trace, id);
     turn.isContended = isContinued && this.#isContended(activation.prefix);
     const answer = attempt(() => {
-      const result = activation.kind.command(turn, command, activation.volatile);
+      const result = runner.handle(activation, { role: 'command', message: command }, () =>
+        activation.kind.command(turn, command, activation.volatile),
+      );
       runner.requireBodyHeads(turn);
       return result;
     });

@@ -43,7 +43,11 @@ export class DeadLetterAdmin {
       try {
         if (isDeadTimer(notice)) restoreTimer(activation.kind, turn, notice);
         else if (activation.kind.notice === undefined) throw noNotices(kind);
-        else activation.kind.notice(turn, notice, activation.volatile);
+        else {
+          runner.handle(activation, { role: 'dead letter', message: notice, place: [shard, index] }, () =>
+            activation.kind.notice!(turn, notice, activation.volatile),
+          );
+        }
         const removal = deadLetterRemoval(letter);
         turn.holds.push(...removal.holds);
         return runner.seal(activation, turn, { rows: () => removal.rows });

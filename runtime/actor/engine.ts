@@ -40,6 +40,7 @@ import { shardOf } from './shard.ts';
 import { ShardTable, type ShardState } from './shard-state.ts';
 import { TermIndex } from './term-index.ts';
 import { Timers } from './timers.ts';
+import { type StrikeReport, TurnGuard, type TurnGuardOptions } from './turn-guard.ts';
 import { type KindGate, TurnRunner } from './turn-runner.ts';
 import type { Shortage } from './turn.ts';
 import { withCommandSpan } from './turn-spans.ts';
@@ -56,9 +57,11 @@ export interface EngineReports {
   noticeFailed(kind: string, what: string, error: unknown, isDead: boolean): void;
   /** An operator has paused or resumed an actor, or cancelled its work. */
   controlled?(what: string, request: ControlRequest): void;
+  /** A turn was interrupted, or an earlier process ended during it. */
+  struck?(report: StrikeReport): void;
 }
 
-export interface EngineOptions {
+export interface EngineOptions extends Pick<TurnGuardOptions, 'watchdog' | 'isInterruptionTransient'> {
   readonly kinds: ReadonlyMap<string, ActorKind>;
   readonly shardCount: number;
   readonly store: ReadableStore;
@@ -106,6 +109,7 @@ export interface EngineStats {
 export class Engine {
   /** The calls of the mover, and the reader of bodies in the object store. */
   readonly tiering: Tiering;
+  readonly guard: TurnGuard;
   readonly #o: EngineOptions;
   readonly #shards: ShardTable;
   readonly #cuts: Cuts;
@@ -134,6 +138,8 @@ export class Engine {
     const wentBack = (state: ShardState): void => this.#timeRepair.request(state);
     const shards = new ShardTable(shardCount, { store, log: options.log, mayReuseSlots, report, clock, wentBack });
     this.#shards = shards;
+    const guard = new TurnGuard(options);
+    this.guard = guard;
     // Tiering is nearest to the log, because it must also see the references that a cut adds to an entry.
     this.tiering = this.#newTiering(options);
     this.#cuts = this.#newCuts({ ...options, log: this.tiering.log });
@@ -172,7 +178,17 @@ export class Engine {
       prefer: (activation) => this.#dispatcher.prefer(activation),
       reports,
     });
-    this.#queries = new Queries({ activations: this.#activations, shards, log, store, clock, limits, reports, fatal });
+    this.#queries = new Queries({
+      guard,
+      activations: this.#activations,
+      shards,
+      log,
+      store,
+      clock,
+      limits,
+      reports,
+      fatal,
+    });
     this.#deadLetters = new DeadLetterAdmin(this.#adminParts());
     this.#janitor = new Janitor({ store, log, shards, clock, enqueue });
     this.#timeRepair = this.#newTimeRepair(enqueue);
@@ -463,7 +479,12 @@ export class Engine {
   #runWaiting(pause: Pause, item: Waiting, removal: Removal): void {
     if (this.#isHeld(pause.actor.kind)) return;
     if (!('timer' in item))
-      this.#inbox.apply(pause.state, item, { ...removal, countFailure: () => ++pause.failures }, []);
+      this.#inbox.apply(
+        pause.state,
+        item,
+        { ...removal, place: [pause.first], countFailure: () => ++pause.failures },
+        [],
+      );
     else if (!this.#timers.fireWaiting(pause, item.timer, item.dueMs, removal)) pause.append(removal.rows());
   }
 
@@ -516,6 +537,8 @@ export class Engine {
       enqueue,
       pauses: this.#pauses,
       failed: ({ kind, key }, name, error) => reports.bug(`timer ${name} of ${kind.kind} ${key}`, error),
+      buried: ({ kind, key }, name, error) =>
+        reports.noticeFailed(kind.kind, `timer ${name} of ${kind.kind} ${key}`, error, true),
     });
   }
 
@@ -533,6 +556,7 @@ export class Engine {
   #newRunner(): TurnRunner {
     const { store, log, clock, random, limits, hasBody } = this.#o;
     return new TurnRunner({
+      guard: this.guard,
       kindGate: this.#o.kindGate,
       terms: this.#terms,
       store,

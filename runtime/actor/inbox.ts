@@ -17,7 +17,16 @@ import { keyspace, rowKey } from '../store/keys.ts';
 import type { StoreOp } from '../store/store.ts';
 import type { Activation } from './activation.ts';
 import type { BodyAttachment } from './actor.ts';
-import { isKindNotReady, isRowDamaged, isStorageFull, noNotices, noticeDamaged, wrongShard } from './codes.ts';
+import {
+  isKindNotReady,
+  isRowDamaged,
+  isStorageFull,
+  isTurnDelayed,
+  isTurnInterrupted,
+  noNotices,
+  noticeDamaged,
+  wrongShard,
+} from './codes.ts';
 import type { Pauses } from './control/pauses.ts';
 import { damagedNoticeKind } from './damaged-rows.ts';
 import { deadLetterEntry } from './dead-letters.ts';
@@ -43,6 +52,8 @@ export interface Receipt {
   /** Called once, for the entry that ends the notice. */
   readonly rows: () => readonly StoreOp[];
   readonly holds?: readonly BodyHold[];
+  /** Tells the notice from others with the same content, on every node. */
+  readonly place: readonly number[];
   /** Counts a failed attempt, and returns their number. */
   readonly countFailure: () => number;
 }
@@ -169,12 +180,14 @@ export class Inbox {
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       span?.end(errorData(error).code);
-      if (isKindNotReady(error) || isStorageFull(error)) return undefined;
+      if (isKindNotReady(error) || isStorageFull(error) || isTurnDelayed(error)) return undefined;
       // Another node has the row: it is to lead, and takes the notice.
       if (isRowDamaged(error) && state.damaged(`a row of ${notice.kind} ${notice.key}`, error) !== 'gone')
         return undefined;
       const failures = receipt.countFailure();
-      const isDead = failures >= (outdatedCodes.has(errorData(error).code) ? outdatedAttemptsMax : this.#o.attemptsMax);
+      const attemptsMax = outdatedCodes.has(errorData(error).code) ? outdatedAttemptsMax : this.#o.attemptsMax;
+      // The guard has counted the attempts of an interrupted turn.
+      const isDead = failures >= attemptsMax || isTurnInterrupted(error);
       this.#o.failed(notice, error, isDead);
       if (!isDead) return undefined;
       const { log } = this.#o;
@@ -196,7 +209,9 @@ export class Inbox {
     if (kind.notice === undefined) throw noNotices(kind.kind);
     const turn = runner.begin(activation, { kind: 'node', id: 'outbox' }, notice.trace);
     try {
-      kind.notice(turn, notice.notice, activation.volatile);
+      runner.handle(activation, { role: 'notice', message: notice.notice, place: receipt.place }, () =>
+        kind.notice!(turn, notice.notice, activation.volatile),
+      );
       if (receipt.holds !== undefined) turn.holds.push(...receipt.holds);
       return runner.seal(activation, turn, { rows: receipt.rows, bodies });
     } catch (error) {
@@ -209,6 +224,7 @@ export class Inbox {
 function channelReceipt({ shard, noticeFailures }: ShardState, source: ShardId, seq: number): Receipt {
   return {
     rows: () => [{ key: rowKey([keyspace.inbox, shard, source]), value: encodeRow(runtimeRowVersion, seq) }],
+    place: [source, seq],
     countFailure() {
       const failures = (noticeFailures.get(source) ?? 0) + 1;
       noticeFailures.set(source, failures);

@@ -19,9 +19,11 @@ import type { ShardLog } from './log.ts';
 import type { QueryRequest, Settle } from './request.ts';
 import { shardOf } from './shard.ts';
 import type { ShardTable } from './shard-state.ts';
+import type { TurnGuard } from './turn-guard.ts';
 
 export interface QueriesOptions {
   readonly activations: Activations;
+  readonly guard: TurnGuard;
   readonly shards: ShardTable;
   readonly log: Pick<ShardLog, 'appliedTimeMs'>;
   readonly store: ReadableStore;
@@ -70,7 +72,7 @@ export class Queries {
   }
 
   #run(actorKind: ActorKind, shard: ShardId, { kind, key, query, principal }: QueryRequest): unknown {
-    const { store, clock, limits } = this.#o;
+    const { store, clock, limits, guard } = this.#o;
     const view = new CommittedView({
       kind: actorKind,
       key,
@@ -80,7 +82,7 @@ export class Queries {
       principal,
       rowsReadMax: limits.turnRowsReadMax,
     });
-    return actorKind.query(view, query);
+    return guard.run({ kind: actorKind, key, role: 'query', message: query }, () => actorKind.query(view, query));
   }
 
   #answer({ kind, query }: QueryRequest, run: () => unknown, settle: Settle, asOfMs?: number): void {

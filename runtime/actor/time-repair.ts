@@ -107,7 +107,10 @@ export class TimeRepair {
     try {
       activation = activate(kind, key);
       const turn = runner.begin(activation, { kind: 'node', id: 'timer' }, 'repairTimes');
-      const result = act(turn, activation.volatile);
+      const actor = activation;
+      const result = runner.handle(actor, { role: 'repair', message: { kind: 'times' } }, () =>
+        act(turn, actor.volatile),
+      );
       runner.seal(activation, turn);
       return result;
     } catch (error) {

@@ -13,11 +13,12 @@ import { DeferrableRead, deferred } from '../store/cold-reads.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activation } from './activation.ts';
-import { isKindNotReady, isRowDamaged } from './codes.ts';
+import { isKindNotReady, isRowDamaged, isTurnDelayed, isTurnInterrupted } from './codes.ts';
 import type { Pause } from './control/pause.ts';
 import type { Pauses } from './control/pauses.ts';
 import type { FailingTimer } from './control/problems.ts';
 import { decodeIfIntact } from './damaged-rows.ts';
+import { buryTimer } from './dead-timers.ts';
 import type { ShardLog } from './log.ts';
 import type { ShardTable } from './shard-state.ts';
 import { sliceMsMax } from './dispatcher.ts';
@@ -64,6 +65,8 @@ export interface TimersOptions {
   /** Runs the work in a loop turn of the dispatcher. */
   readonly enqueue: (work: () => void) => void;
   readonly failed: (actor: TimedActor, name: string, error: unknown) => void;
+  /** A timer has become a dead letter. */
+  readonly buried: (actor: TimedActor, name: string, error: unknown) => void;
 }
 
 export class Timers {
@@ -225,7 +228,10 @@ export class Timers {
     }
     turn.clearTimer(name);
     try {
-      const handle = (): void => activation.kind.timer?.(turn, name, activation.volatile);
+      const handle = (): void =>
+        runner.handle(activation, { role: 'timer', message: { kind: name }, place: [dueMs] }, () =>
+          activation.kind.timer?.(turn, name, activation.volatile),
+        );
       if (waited !== undefined) handle();
       else if (this.#attempt(activation, dueMs, handle) === deferred) return false;
       runner.seal(activation, turn, waited);
@@ -233,6 +239,18 @@ export class Timers {
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       activation.resetVolatile();
+      if (isTurnDelayed(error) || isTurnInterrupted(error)) {
+        const ending = begin();
+        if (isTurnInterrupted(error)) {
+          buryTimer(activation.kind, ending, name, errorData(error));
+          this.#o.buried(activation, name, error);
+        } else if (waited === undefined) return false;
+        // The guard knows a timer by its time, so that must not change.
+        else ending.setTimer(name, dueMs);
+        runner.seal(activation, ending, waited);
+        return true;
+      }
+
       const isWaiting = isKindNotReady(error);
       // Where another node has the row, that one is to lead.
       if (isRowDamaged(error)) this.#o.shards.of(shard).damaged(`a row of ${kind} ${key}`, error);

@@ -18,13 +18,14 @@ import { keyBytesMax } from '../store/check-ops.ts';
 import type { StoreOp } from '../store/store.ts';
 import type { Activation } from './activation.ts';
 import type { ActorEvent, BodyAttachment, Principal } from './actor.ts';
-import { bodyNotHere, nameTooLong, turnTooLarge } from './codes.ts';
+import { bodyNotHere, isTurnInterrupted, nameTooLong, turnTooLarge } from './codes.ts';
 import { deadLetterEntry } from './dead-letters.ts';
 import type { ShardLog } from './log.ts';
 import type { CommandId } from './request.ts';
 import type { ShardTable } from './shard-state.ts';
 import type { TermIndex } from './term-index.ts';
 import { ActorTurn, rowOf, runtimeRowVersion, type Shortage } from './turn.ts';
+import type { GuardedTurn, TurnGuard } from './turn-guard.ts';
 import type { EventListener } from './watchers.ts';
 
 export interface TurnLimits {
@@ -47,6 +48,7 @@ export interface KindGate {
 
 export interface TurnRunnerOptions {
   readonly kindGate?: KindGate | undefined;
+  readonly guard: TurnGuard;
   readonly store: ReadableStore;
   readonly log: ShardLog;
   readonly terms: TermIndex;
@@ -126,6 +128,20 @@ export class TurnRunner {
       rowsReadMax: limits.turnRowsReadMax,
       shortage: this.#o.shortage,
     });
+  }
+
+  /** Runs a handler of the actor under the guard. @throws {OperationError} `turnInterrupted`, `turnDelayed` */
+  handle<Result>(
+    activation: Activation,
+    { role, message, place }: Omit<GuardedTurn, 'kind' | 'key'>,
+    handler: () => Result,
+  ): Result {
+    try {
+      return this.#o.guard.run({ kind: activation.kind, key: activation.key, role, message, place }, handler);
+    } catch (error) {
+      if (isTurnInterrupted(error)) activation.resetVolatile();
+      throw error;
+    }
   }
 
   /** Returns when an actor with another prefix last began a turn. */

@@ -5,6 +5,7 @@ import { certificatePairs } from '../config/certificate-pairs.ts';
 import { badConfigValue } from '../config/codes.ts';
 import { count, flag, gibibyte, mebibyte, milliseconds, oneOf, sizeBytes, text, trimmed } from '../config/fields.ts';
 import { type ConfigOf, configPart } from '../config/schema.ts';
+import type { watchdogConfig } from '../watchdog/config.ts';
 
 /** Letters, digits and hyphens between dots (RFC 1123 §2.1), up to 253 characters. */
 const hostnamePattern = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$/i;
@@ -219,5 +220,5 @@ export function keySourcesOf(store: Readonly<Record<(typeof keySources)[number],
 }
 
 export type RuntimeConfig = ConfigOf<
-  [typeof nodeConfig, typeof dnsConfig, typeof tlsConfig, typeof logConfig, typeof storeConfig]
+  [typeof nodeConfig, typeof dnsConfig, typeof tlsConfig, typeof logConfig, typeof storeConfig, typeof watchdogConfig]
 >;

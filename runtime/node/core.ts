@@ -34,6 +34,7 @@ import { SpaceGuard } from '../store/space-guard.ts';
 import type { Store } from '../store/store.ts';
 import { dataForeign } from '../store/store-errors.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
+import { ProcessWatchdog, type ProcessWatchdogOptions } from '../watchdog/process-watchdog.ts';
 import { CoreCloser } from './core-closer.ts';
 import { readSavedTime, savedTimeRow, TimeKeeper } from './time-keeper.ts';
 
@@ -100,6 +101,8 @@ export interface CoreOptions {
   readonly random: Random;
   readonly limits: Limits;
   readonly reports: EngineReports;
+  /** Default: handlers run unguarded. */
+  readonly watchdog?: Omit<ProcessWatchdogOptions, 'dataPath'>;
   readonly observe: (commit: GroupCommit) => void;
   /** The node must stop at once: a failed commit or a broken invariant. */
   readonly fatal: (error: unknown) => void;
@@ -187,7 +190,11 @@ export async function openCore(given: CoreOptions): Promise<Core> {
     const { log, route } = cluster;
     const { time, isRestored } = openTime(options, tree, guard, cluster);
     closer.add(() => time.stop());
+    const watchdog = options.watchdog && new ProcessWatchdog({ ...options.watchdog, dataPath: directory.path });
+    closer.add(() => watchdog?.close());
     const engine = new Engine({
+      watchdog,
+      isInterruptionTransient: options.application !== 'library',
       isRestored,
       kinds,
       shardCount,

@@ -8,6 +8,10 @@ export const runtimeMetrics = {
       label: 'code',
     },
     ringpost_turns_slow_total: { help: 'Actor turns that exceeded their time limit, by actor kind.', label: 'kind' },
+    ringpost_turns_interrupted_total: {
+      help: 'Actor turns that the watchdog interrupted, or during which the process ended, by actor kind.',
+      label: 'kind',
+    },
     ringpost_core_stalls_total: {
       help: 'Times that a timer of the core thread was at least 0.5 s late, by probable cause: disk, cpu, busy or other.',
       label: 'cause',

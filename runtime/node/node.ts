@@ -51,7 +51,9 @@ export interface ReadingSource {
 }
 
 export interface NodeOptions {
-  readonly config: Pick<RuntimeConfig, 'data' | 'node' | 'store'>;
+  readonly config: Pick<RuntimeConfig, 'data' | 'node' | 'store' | 'watchdog'>;
+  /** True if a thread of the application calls `watchTurns`. Otherwise the node starts one. */
+  readonly hasWatcher?: boolean;
   readonly application?: CoreOptions['application'];
   readonly clock: Clock;
   /** The key that the configuration names, if any. */
@@ -141,6 +143,7 @@ export class Node {
     for (const kind of options.kinds.keys()) {
       this.#counts.counter('ringpost_dead_letters_total', kind);
       this.#counts.counter('ringpost_turns_slow_total', kind);
+      this.#counts.counter('ringpost_turns_interrupted_total', kind);
     }
     const { log, clock } = options;
     const names = [...Object.values(conditions), ...(options.conditions ?? [])];
@@ -248,6 +251,7 @@ export class Node {
       random: systemRandom,
       limits,
       reports: reportsTo(log, this.#counts),
+      watchdog: { turnMsMax: config.watchdog.turnMsMax, hasWatcher: this.#o.hasWatcher === true, log },
       observe: commitsTo(this.#counts),
       fatal,
       failed: this.#o.failed,
@@ -416,6 +420,12 @@ function reportsTo(log: Logger, counts: NodeCounts<RuntimeMetrics>): EngineRepor
     slow(kind, what, tookMs) {
       counts.counter('ringpost_turns_slow_total', kind).add();
       log.warn({ kind, tookMs }, `${kind} ${what}: slow turn`);
+    },
+    struck({ cause, ...fields }) {
+      const turn = `${fields.handler} of ${fields.kind} ${fields.key}`;
+      counts.counter('ringpost_turns_interrupted_total', fields.kind).add();
+      if (cause === null) log.error(fields, `${turn}: the last process ended during this handler`);
+      else log.error({ ...fields, err: cause }, `${turn}: the handler ${cause.message}`);
     },
     noticeFailed(kind, what, error, isDead) {
       if (isDead) counts.counter('ringpost_dead_letters_total', kind).add();

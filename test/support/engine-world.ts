@@ -64,6 +64,7 @@ export async function engineWorld(
     readonly kindGate?: EngineOptions['kindGate'];
     /** The default repeats after a few IDs. */
     readonly random?: EngineOptions['random'];
+    readonly watchdog?: EngineOptions['watchdog'];
     readonly mayIndex?: () => boolean;
     readonly limits?: Partial<Limits>;
     readonly isStorageFull?: (bringsBodies: boolean) => boolean;
@@ -111,6 +112,7 @@ export async function engineWorld(
     random,
     limits: bounds,
     kindGate: options.kindGate,
+    watchdog: options.watchdog,
     mayIndex: options.mayIndex,
     reports: {
       bug: (what, error) => void bugs.push({ what, error }),

@@ -71,6 +71,11 @@ export interface Allowance {
 export const allowances: readonly Allowance[] = [
   { place: 'runtime/base/clock.ts', effects: ['time', 'threads'], because: 'it is the clock of all threads' },
   { place: 'runtime/base/random.ts', effects: ['randomness'], because: 'it is the source of randomness' },
+  {
+    place: 'runtime/watchdog/',
+    effects: ['time', 'threads', 'files'],
+    because: 'it watches the core thread from another, and leaves marks that outlast a crash',
+  },
   { place: 'bin/quick-probe.mjs', effects: ['http'], because: 'it asks the admin socket before any module is loaded' },
   { place: 'bin/program-name.mjs', effects: ['files'], because: 'it looks for the program on the PATH' },
   {

@@ -8,6 +8,7 @@ const [data, ending] = process.argv.slice(2) as [string, string];
 const processState = () => ({
   listeners: process.eventNames().map((name) => [name, process.listenerCount(name)]),
   title: process.title,
+  functions: [process.exit, process.abort, process.kill],
   exitCode: process.exitCode,
   v8Flags: cachedDataVersionTag(),
   reflect: Reflect.ownKeys(Reflect),
@@ -20,7 +21,8 @@ registerHooks({
     return next(specifier, context);
   },
 });
-process.on('worker', () => assert.fail('a thread was started'));
+let threads = 0;
+process.on('worker', () => assert.equal(++threads, 1, 'only the watchdog may start a thread'));
 const before = processState();
 const { startNode } = await import('../../../library/runtime.ts');
 const { notebook } = await import('../../library/fixtures/notebook.ts');
