@@ -21,6 +21,7 @@ import { findNodeFile, keepInNodeFile } from '../runtime/config/node-file.ts';
 import { holdsNode, holdsRehearsal, readDataHeader, swapOrderName } from '../runtime/store/data-directory.ts';
 import { lockDirectory } from '../runtime/store/directory-lock.ts';
 import { beginSwap, finishSwap, formerFolder, type Swap, workFolder } from '../runtime/store/directory-swap.ts';
+import { freeBytesAt } from '../runtime/store/file-system.ts';
 import { splitSets } from '../actors/base/settings/seeds.ts';
 import { settingCatalogue } from './catalogues.ts';
 import { type Config, configSchema } from './config.ts';
@@ -40,6 +41,8 @@ export const forker: Forker = {
     }
 
     const restored = await withStoppedNode(config, cli.io.environment, cli, async (node) => {
+      // A killed run leaves it behind.
+      if (!input.flag('dry-run')) discardWork(path);
       const { shardCount } = node.facts;
       const backup = backupOf(node, cli);
       const isApproved = await approve({
@@ -49,14 +52,20 @@ export const forker: Forker = {
         lackingShards: Array.from({ length: shardCount }, (_, shard) => shard).filter(
           (shard) => !node.shards.has(shard) || node.corruptShards.includes(shard),
         ),
-        neededBytes: storeBytesOf(backup.summary),
+        neededBytes: storeBytesOf(backup.summary) + config.store.freeBytesMin,
+        freeBytes: freeBytesAt(path),
       });
       return isApproved ? await build(cli, input, config, backup, node) : null;
     });
     if (restored === null) return null;
 
     swap(path, 'fork', config);
-    return { ...outcomeOf(path, 'forked'), heldQueueEntries: restored.queue.held, lost: restored.lost };
+    return {
+      ...outcomeOf(path, 'forked'),
+      heldQueueEntries: restored.queue.held,
+      lost: restored.lost,
+      meshAddress: restored.meshAddress,
+    };
   },
 
   async undo(cli, input, approve) {
@@ -115,6 +124,8 @@ function backupOf({ store, source, shards, facts, usedBytes }: StoppedNode, { cl
   });
 }
 
+const discardWork = (path: string): void => rmSync(join(path, workFolder), { recursive: true, force: true });
+
 /** Writes the new node into the work folder, and removes that after a failure. */
 async function build(
   cli: Cli,
@@ -125,7 +136,6 @@ async function build(
 ): Promise<RestoredNode> {
   const { clock, random } = cli;
   const data = join(config.data, workFolder);
-  const discard = (): void => rmSync(data, { recursive: true, force: true });
   const keepKeys = (): string | null => {
     const file = findNodeFile(config.data);
     if (file !== undefined) copyFileSync(file, join(data, basename(file)));
@@ -134,7 +144,6 @@ async function build(
   const own = { ...config, data, node: { ...config.node, id: readDataHeader(config.data).nodeId } };
   const order = { reader, clock, random, knownGenerations: [], isRehearsal: true, ...(storeKey && { storeKey }) };
 
-  discard();
   try {
     return await interruptible(cli, 'fork', (signal) =>
       withProgress({ cli, input, signal }, 'copied', (progress) =>
@@ -142,7 +151,7 @@ async function build(
       ),
     );
   } catch (error) {
-    discard();
+    discardWork(config.data);
     throw error;
   }
 }

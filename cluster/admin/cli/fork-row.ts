@@ -28,11 +28,14 @@ export interface ForkPlan extends ForkedDirectory {
   /** The shards without a complete replica on this disk. */
   readonly lackingShards: readonly number[];
   readonly neededBytes: number;
+  readonly freeBytes: number;
 }
 
 export interface ForkOutcome extends ForkedDirectory {
   readonly result: 'forked' | 'undone' | 'unchanged';
   readonly heldQueueEntries: number;
+  /** The address that joining nodes will dial. Absent if this run did not build the node. */
+  readonly meshAddress?: string | null;
   /** What was corrupt on this disk. */
   readonly lost: readonly Loss[];
 }
@@ -71,7 +74,7 @@ export const forkRow = (loadForker: () => Promise<Forker>): CliRow => ({
     const outcome = input.flag('undo')
       ? await forker.undo(cli, input, (plan) => approve(cli, input, plan, undoLines(plan)))
       : await forker.fork(cli, input, (plan) =>
-          approve(cli, input, plan, planLines(plan), () => requireShards(plan, accepted)),
+          approve(cli, input, plan, planLines(plan), () => requireFeasible(plan, accepted)),
         );
     if (outcome !== null) await cli.print(outcome, () => outcomeLines(outcome, input.option('config')).join('\n'));
   },
@@ -100,7 +103,17 @@ async function approve(
   throw wrongUsage('The change was not confirmed. Nothing was changed.');
 }
 
-function requireShards({ lackingShards: { length }, shardCount }: ForkPlan, accepted: number): void {
+function requireFeasible(
+  { lackingShards: { length }, shardCount, neededBytes, freeBytes }: ForkPlan,
+  accepted: number,
+): void {
+  if (freeBytes < neededBytes) {
+    throw refused('forkNeedsSpace', {
+      problem: `The fork needs ${formatSize(neededBytes)} of free space, but the disk has only ${formatSize(freeBytes)}.`,
+      fix: 'enlarge the disk, or copy the data directory to a larger one.',
+    });
+  }
+
   if (length === accepted || length === 0) return;
   throw refused('forkLacksShards', {
     problem: `This disk lacks ${length} of ${shardCount} shards, so the test cluster would lack their data.`,
@@ -119,7 +132,7 @@ function planLines(plan: ForkPlan): string[] {
     lackingShards.length === 0
       ? `Data: all ${shardCount} shards, as this disk had them last.`
       : `Data: only ${shardCount - lackingShards.length} of ${shardCount} shards. Missing or corrupt: ${rangesOf(lackingShards)}.`,
-    `Space: up to ${formatSize(plan.neededBytes)} more, because the present files are kept for --undo.`,
+    `Space: ${formatSize(plan.neededBytes)} of the free ${formatSize(plan.freeBytes)}, because the present files are kept for --undo.`,
     `Do this only to a copy. If this is the real ${node}, ${withoutIt}.`,
   ];
 }
@@ -145,6 +158,9 @@ function outcomeLines(outcome: ForkOutcome, config: string | null): string[] {
       ? ['Start your program with this directory as data. It runs no effects and makes no backups.']
       : [
           `It changes nothing outside itself. Held in the queue: ${formatPlural(heldQueueEntries, 'entry', 'entries')}.`,
+          ...(outcome.meshAddress
+            ? [`Mesh address: ${outcome.meshAddress}. Change it if it is that of the original.`]
+            : []),
           `Start it with: ${start}`,
         ]),
     `To go back: ringpost cluster fork --undo ${place}`,

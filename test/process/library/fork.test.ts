@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { steadyPort } from '../../../drill/harness/process-ports.ts';
 import { until } from '../../../drill/harness/wait.ts';
 import { defineActor, defineEffect, type NodeOptions } from '../../../library/runtime.ts';
+import { freeBytesAt } from '../../../runtime/store/file-system.ts';
 import { onlyInLongRun } from '../../support/long-run.ts';
 import {
   account,
@@ -94,6 +95,8 @@ void test('a fork and a rehearsal of a single node keep their effects waiting', 
   await original.actor(order, 'a').ask('place', 'pending');
   await screen(`backup create --data ${data} --to ${target}`);
   await original.close();
+  if (freeBytesAt(data) < 2 ** 40)
+    await screen(`cluster fork --data ${data} --yes --set store.freeBytesMin=1024GB`, 'forkNeedsSpace');
   await screen(`cluster fork --data ${data} --yes`);
   await screen(`restore --rehearsal --from ${target} --data ${restored}`);
 
