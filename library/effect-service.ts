@@ -49,7 +49,7 @@ export async function effectService(options: EffectServiceOptions): Promise<Serv
       closing.removeEventListener('abort', drain);
       await runner?.stop();
     },
-    warnings: () => (core === undefined || core.directory.header.isRehearsal ? [] : effectsNotRun(core, kinds)),
+    warnings: () => (core === undefined ? [] : effectsNotRun(core, kinds)),
   };
 }
 
@@ -69,7 +69,9 @@ function effectsNotRun({ directory, store, log }: Core, kinds: readonly ActorKin
     {
       code: 'effectsNotRun',
       what,
-      cure: 'deploy code that defines them, and start the node without runEffects: false.',
+      cure: directory.header.isRehearsal
+        ? 'none is needed, because a test cluster never runs effects.'
+        : 'deploy code that defines them, and start the node without runEffects: false.',
     },
   ];
 }

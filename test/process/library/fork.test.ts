@@ -71,6 +71,10 @@ void test(
     const joined = newPath(t);
     await start(t, joined, await joining(copy, 'n1'));
     assert.match(await screen(`status --data ${joined}`), /^REHEARSAL: This is a test cluster/m);
+    assert.match(
+      (await screen(`status --data ${copy}`)) + (await screen(`status --data ${joined}`)),
+      /does not run them: "charge"/,
+    );
     await screen(`backup create --data ${copy} --to ${target}`, 'offInRehearsal');
 
     await nodes[0]!.actor(order, 'a').ask('place', 'real');
@@ -102,7 +106,12 @@ void test('a fork and a rehearsal of a single node keep their effects waiting', 
 
   for (const each of [data, restored]) {
     const node = await start(t, each, { kinds, runEffects: true });
-    assert.match(await screen(`status --data ${each}`), /^REHEARSAL: This is a test cluster/m);
+    // A restored node waits 20 seconds before it looks at older effects.
+    await node.actor(order, 'b').ask('place', 'pending');
+    assert.match(
+      await screen(`status --data ${each}`),
+      /REHEARSAL: This is a test cluster.*does not run them: "charge"/s,
+    );
     await node.close();
   }
   assert.equal(charged.includes('pending'), false);
