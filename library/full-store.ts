@@ -6,7 +6,7 @@
  *     full         must not grow the actor                  all run, because a waiting notice blocks the deletions behind it
  *     exhausted    must shrink it, or store nothing         the same; the others wait
  *
- * Guarantees: in an exhausted store, each turn that stores anything frees more, so deletions cannot use up the reserve.
+ * Guarantees: in an exhausted store, each turn of a handler that stores anything frees more, so deletions cannot use up the reserve.
  */
 import { storageFull } from '../runtime/actor/codes.ts';
 import { type ActorTurn, rowOf } from '../runtime/actor/turn.ts';

@@ -5,7 +5,11 @@ import { ActorClient } from '../../library/actor-client.ts';
 import { engineKindsOf } from '../../library/engine-kind.ts';
 import { defineActor } from '../../library/runtime.ts';
 import { ApplicationWorld } from '../../library/simulator/application-world.ts';
+import { listDeadLetters } from '../../runtime/actor/dead-letters.ts';
+import { shardOf } from '../../runtime/actor/shard.ts';
+import { keyspace } from '../../runtime/store/keys.ts';
 import type { SpaceLimit } from '../../runtime/store/space-guard.ts';
+import { shardCount } from '../support/engine-world.ts';
 import { play } from '../support/play-world.ts';
 import { actorWorld } from './actor-world.ts';
 
@@ -128,6 +132,19 @@ void test('in an exhausted store, timers that delete run, and the others wait fo
   disk.isExhausted = false;
   await pass(30_000, 40);
   assert.deepEqual(await run(other.query('names')), ['large', 'new', 'small']);
+});
+
+void test('in an exhausted store, an operator can cancel a timer and drop its dead letter', async () => {
+  const { run, engine, store, disk, one, countRows } = await filesWorld();
+  await run(one.ask('later', ['new', 1_000]));
+  Object.assign(disk, { isFull: true, isExhausted: true });
+
+  const control = await engine.control();
+  const actor = { shard: shardOf('files', 'one', shardCount), kind: 'files', key: 'one', by: 'ann' };
+  await run(control.cancel({ ...actor, sort: 'timers', name: null, dryRun: false, after: null }));
+  const [letter] = listDeadLetters(store, 10);
+  await run(engine.dropDeadLetter(letter!.shard, letter!.index));
+  assert.deepEqual([countRows(keyspace.timer), listDeadLetters(store, 10)], [0, []]);
 });
 
 void test('in an exhausted store, notices that delete run, and the others wait and become no dead letters', async () => {
