@@ -1,9 +1,9 @@
 /** Bugs that the scenarios of the simulated office must find with the seeds of the gate. */
-import type { TestedMutant } from './mutants.ts';
+import type { ScenarioMutant, TestedMutant } from './mutants.ts';
 
 const testFile = 'test/sim/office/scenarios.test.ts';
 
-export const scenarioMutants: readonly TestedMutant[] = [
+export const scenarioMutants: readonly (TestedMutant | ScenarioMutant)[] = [
   {
     name: 'scenario: a post misses a member of its group',
     testFile,
@@ -30,7 +30,7 @@ export const scenarioMutants: readonly TestedMutant[] = [
   },
   {
     name: 'scenario: a new leader forgets a pause',
-    testFile,
+    scenario: 'pauses',
     seenAs: /A pause is lost|A paused actor ran/,
     edits: [
       {
@@ -42,7 +42,7 @@ export const scenarioMutants: readonly TestedMutant[] = [
   },
   {
     name: 'scenario: a new leader forgets the notices that wait',
-    testFile,
+    scenario: 'pauses',
     seenAs: /Work ran the wrong number of times|A reader has the wrong number of copies/,
     edits: [{ file: 'runtime/actor/control/pauses.ts', find: 'pause.loadQueue();', put: '' }],
   },

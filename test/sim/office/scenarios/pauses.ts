@@ -7,7 +7,9 @@
 import assert from 'node:assert/strict';
 import type { Dice } from '../../../../library/simulator/random.ts';
 import { type ActorKind, defineActor, type Turn } from '../../../../runtime/actor/actor.ts';
+import { waitingOwnerName } from '../../../../runtime/actor/control/pause-rows.ts';
 import { hourMs } from '../../../../runtime/base/durations.ts';
+import { below, keyParts, keyspace, rowKey } from '../../../../runtime/store/keys.ts';
 import type { Office } from '../office.ts';
 import type { OfficeWorld } from '../office-world.ts';
 import type { Operation, Scenario, StepKind } from '../scenario.ts';
@@ -134,6 +136,10 @@ export const pauses: Scenario<State> = {
 
     const sent = history.filter(({ kind }) => kind === 'send');
     await mail.check(office, sent, undefined);
+
+    const references = office.node().core.store.range({ ...below(rowKey([keyspace.bodyReference])), limit: 10_000 });
+    const isHeld = references.some(({ key }) => keyParts(key)[4] === waitingOwnerName);
+    assert.ok(!isHeld, 'A notice that no longer waits still holds its body.');
   },
 };
 
