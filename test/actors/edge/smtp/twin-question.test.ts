@@ -68,7 +68,9 @@ void test('any bytes, followed by an end or a reset, close the connection withou
       socket.write(pieces.join(''), () => (isReset ? socket.resetAndDestroy() : socket.destroy()));
     assert.equal(await answerOf(play), null);
   });
-  await fc.assert(property);
+  // A last line without its end is read, and answered, after the peer has gone.
+  const examples = ['220 x', '554 no', '220 x\r\n554 no'].map((text) => [[text], false]);
+  await fc.assert(property, { examples });
 });
 
 void test('a server that never ends its greeting is left at the limit or at the signal', async () => {
