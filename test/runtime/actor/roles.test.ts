@@ -349,7 +349,7 @@ void test('the end of a dead letter is not told before it is committed, and told
   requireSound(replicas);
 });
 
-void test('serving a shard costs four reads of the store, however much is in it', async () => {
+void test('serving a shard costs five reads of the store, however much is in it', async () => {
   const { replicas, first, second, shard } = pair();
   for (let i = 0; i < 50; i++) {
     first.ask('counter', 'a', { kind: 'addLater', name: `x${i}`, dueMs: first.clock.nowMs() + 1_000_000 + i });
@@ -362,7 +362,7 @@ void test('serving a shard costs four reads of the store, however much is in it'
   second.store.range = (options) => (looks++, range.call(second.store, options));
   second.store.get = (key) => (looks++, get.call(second.store, key));
   replicas.move(shard, second);
-  assert.equal(looks, 4, 'its first notice, its first timer, its cut and its first tiering row');
+  assert.equal(looks, 5, 'its first notice, its first timer, its pauses, its cut and its first tiering row');
   requireSound(replicas);
 });
 

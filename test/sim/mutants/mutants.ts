@@ -150,7 +150,7 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
     edits: [
       {
         file: 'runtime/actor/timers.ts',
-        find: 'if (turn.timerDue(name) !== dueMs) return;',
+        find: 'if (turn.timerDue(name) !== dueMs) return false;',
         put: '',
       },
     ],
