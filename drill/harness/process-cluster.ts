@@ -62,7 +62,12 @@ export interface LeaderRow {
 
 /** `ringpost cluster status --json`, as far as it is read. */
 export interface ClusterStatus {
-  readonly nodes: readonly { readonly id: string; readonly state: string; readonly alive: boolean }[];
+  readonly nodes: readonly {
+    readonly id: string;
+    readonly state: string;
+    readonly alive: boolean;
+    readonly isReachable?: boolean;
+  }[];
   readonly shards: {
     readonly total: number;
     readonly served: number;
@@ -280,7 +285,8 @@ export class ProcessCluster {
         try {
           const { nodes: all, shards } = await this.status(node);
           const nodes = all.filter(({ state }) => state !== 'removed');
-          const dead = nodes.filter(({ alive }) => !alive).map(({ id }) => id);
+          // Releases before 0.4.0 lack `isReachable`, and count only direct links as alive.
+          const dead = nodes.filter(({ alive, isReachable = alive }) => !isReachable).map(({ id }) => id);
           last = `${node.id} sees ${JSON.stringify(shards)}, not alive: ${dead.join(' ') || 'none'}`;
           const isWhole = shards.served === shards.total && (!isAtGoal || shards.atGoal === shards.total);
           if (!isWhole || dead.length > 0 || nodes.length < through.length) return false;

@@ -147,7 +147,7 @@ void test('upkeep under mail: nothing is lost, nothing doubled, and nobody hears
   );
   await t.test('nodes that start now find each other by the new certificates', async () => {
     await withoutMail(n2, () => n2.restart());
-    const isLinked = async () => (await cluster.status(n2)).nodes.filter(({ alive }) => alive).length >= 3;
+    const isLinked = async () => (await cluster.status(n2)).nodes.filter(({ isReachable }) => isReachable).length >= 3;
     await until('n2 sees the others', isLinked, 60_000);
   });
   await t.test('going back to a program that would misread the data is refused', { skip: !canGoBack }, async () => {

@@ -63,6 +63,8 @@ function spareForDurability({ report, members, shards }: ClusterFacts): number {
 /** Describes what a cluster of this size survives. These lines are information, not problems. */
 export function toleranceLines(facts: ClusterFacts): string[] {
   const { report, members, goal, shards } = facts;
+  // A node that has joined and has no map yet is no single node.
+  if (report.map === null && members.length > 1) return [];
   const nodes = members.filter(holdsData);
   if (nodes.length === 1 && members.some((member) => isInCluster(member) && member.isStandby)) {
     return ['One voting node: no automatic failover. If it is lost, run "ringpost promote" on a standby.'];

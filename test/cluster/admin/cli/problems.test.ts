@@ -172,6 +172,7 @@ void test('a node that has joined and never had a link names its closed port, an
   const rest = { map: null, placement: null };
   const report = sample({ ...own, rest, peer: () => ({ contact: knocking }) });
   assert.deepEqual(codes(report), ['nodeUnreachable n1', 'mapUnknown n2']);
+  assert.deepEqual(toleranceLines(factsOf(report)), []);
   assert.equal(texts(report)[0], 'n1 is running, but n1 cannot connect to n2 at n2.nat:2580: connection timed out');
 
   const outbound = { cause: 'unresolved', address: 'n1.typo:2580' } as const;
