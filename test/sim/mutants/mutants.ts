@@ -11,6 +11,7 @@ import { meetingsMutants } from './meetings-mutants.ts';
 import { membershipMutants } from './membership-mutants.ts';
 import { outboundMutants } from './outbound-mutants.ts';
 import { peopleMutants } from './people-mutants.ts';
+import { poisonMutants } from './poison-mutants.ts';
 import { promotionMutants } from './promotion-mutants.ts';
 import { regionMutants } from './region-mutants.ts';
 import { scenarioMutants } from './scenario-mutants.ts';
@@ -483,6 +484,7 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
   ...statusMutants,
   ...tieringMutants,
   ...peopleMutants,
+  ...poisonMutants,
   ...scenarioMutants,
   ...accountsMutants,
   ...meetingsMutants,
