@@ -107,7 +107,9 @@ export function nextMove(group: GroupView, desired: Goals, nodes: NodesView, at:
   const unwanted = voters.filter((node) => !goal.voters.includes(node)).sort();
   const removable = unwanted.filter((node) => mayLeave(node, group, desired, nodes));
   const it: Case = { group, goal, desired, nodes, at, missing, ready, unwanted, removable };
-  if (!nodes.mayLead) return { move: handOver(it, true), isPairing: false };
+  // The only voter has no successor until it has added one.
+  const hasSuccessor = voters.some((node) => node !== nodes.self && node !== group.configuration.witness);
+  if (!nodes.mayLead && hasSuccessor) return { move: handOver(it, true), isPairing: false };
   // Nobody has started yet by this map: it says nothing of where copies should be.
   if (goal.voters.length === 0) return { move: rest, isPairing: false };
   const better = betterLeaders(it);

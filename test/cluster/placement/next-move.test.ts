@@ -212,7 +212,11 @@ const tables: Readonly<Record<string, readonly Row[]>> = {
     ['1 2 3', '1 2 3', 'weak unfit2 unfit3', 'wait'],
     ['1 2 3', '1 2 3', 'weak dead2 dead3', 'rest'],
     ['1 2', '1', 'weak', 'transfer 2'],
-    ['1', '1 2 3', 'weak', 'rest'],
+  ],
+  'the only voter adds its successors, also if it should lead nothing': [
+    ['1', '1 2 3', 'weak', 'addLearner 2'],
+    ['1 | 2 3', '1 2 3', 'weak', 'promote 2'],
+    ['1', '1', 'weak', 'rest'],
   ],
 };
 

@@ -94,7 +94,7 @@ export class PoisonRun {
 
   async #script(): Promise<void> {
     const { world, role } = this;
-    // With so few shards, the leaders may stay a little off their places.
+    // A node whose clock is off leads nothing, so the leaders may never be in their places.
     await Promise.race([world.form(), world.timeline.sleep(5_000)]);
     await world.until(() => isOn(world.machines[0]!.node!.cluster.membership.map, '0.4.0'));
     const startMs = world.nowMs;
