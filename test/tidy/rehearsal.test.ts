@@ -7,7 +7,8 @@ import { featureList } from '../../app/features.ts';
 const inRehearsal: Readonly<Record<string, string>> = {
   'refuses to connect': `runtime/http/agent.ts actors/delivery/courier/open-session.ts actors/directory/ldap/connection.ts actors/inbound/inspect/scanners/connection.ts`,
   'is not started': `runtime/observe/shipping/syslog-connection.ts actors/operations/alerts/canary-probe.ts actors/edge/smtp/local/
-    cluster/discovery/zookeeper/session.ts runtime/backup/schedule/job-process.ts cluster/membership/gossip/seed-lookup.ts`,
+    cluster/discovery/zookeeper/session.ts runtime/backup/schedule/job-process.ts cluster/membership/gossip/seed-lookup.ts
+    actors/edge/smtp/twin-question.ts`,
   'only reads': `actors/base/dns/name-servers.ts actors/base/dns/resolver.ts
     actors/admin/monitor/doctor/network-probes.ts actors/operations/mailbox-sync/sieve-source.ts
     runtime/cli/free-terminal.ts`,

@@ -87,9 +87,10 @@ void test('equal nodes keep equal shares', () => {
 /** Every replica has 1 KiB. */
 function reportOf(map: ClusterMap, options: Partial<SampleOptions> = {}, roomBytes = 2 ** 30): ClusterReport {
   const voters = new DesiredPlacement(map).goals.map((goal) => goal.voters);
+  const unreachable = options.dead?.split(' ') ?? [];
   const surveys = map.nodes.map(({ id: node }) => {
     const space = { usedBytes: 1024 * voters.slice(0, -1).filter((list) => list.includes(node)).length, roomBytes };
-    const health = { problems: [], unfit: null, mesh: null, damagedShards: [], unreachable: [], space };
+    const health = { problems: [], unfit: null, mesh: null, damagedShards: [], unreachable, space };
     return { node, hasAnswered: true, health, deadLetters: 0, deadLetterShards: [] };
   });
   return sample({
