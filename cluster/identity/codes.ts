@@ -212,6 +212,7 @@ export const directoryIsCopy = (directory: string, node: string, evidence: strin
   refused('nodeIsCopy', {
     problem: `${directory} is a copy of node ${node}, whose original was found running: ${evidence}.`,
     fix:
-      'to use it as a test system, run "ringpost cluster fork". To move the node, stop the original and copy its directory again. ' +
+      `to use it as a test system, run "ringpost cluster fork --data ${directory}". ` +
+      'To move the node, stop the original and copy its directory again. ' +
       `If the original is permanently lost, delete ${join(directory, 'copy-of.json')}.`,
   });

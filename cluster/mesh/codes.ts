@@ -97,6 +97,12 @@ export const linkRefusals = {
       problem: `The disk of ${node} was restored from a backup or replaced, so it may lack data that ${node} acknowledged.`,
       fix: 'join again with a new name and an empty data directory.',
     }),
+  /** The same finding at another address than the one where the node ran last. */
+  diskLeftBehind: (node: string, address: string, last: string): LinkRefusal =>
+    refusal('diskOlder', {
+      problem: `The process at ${address} has an older copy of the disk of ${node}, which last ran at ${last}.`,
+      fix: `stop that process, and start ${node} from its current disk. If that is lost, join again with a new name and an empty data directory.`,
+    }),
   badHello: (node: string, what: string): LinkRefusal =>
     refusal('badHello', {
       problem: `${node} sent an invalid handshake: ${what}.`,

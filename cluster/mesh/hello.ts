@@ -40,6 +40,7 @@ export interface PeerRecord {
   readonly state: 'member' | 'leaving' | 'removed';
   readonly started: { readonly incarnation: number; readonly mark: Mark } | null;
   readonly keyHash?: string;
+  readonly address?: string;
 }
 
 /** What this node knows about the sender of a hello. */
@@ -74,7 +75,11 @@ export function judgeHello(
   if (node === own.node) return linkRefusals.selfLink(node);
   if (record?.state === 'removed') return linkRefusals.nodeRemoved(node);
   for (const mark of [record?.started?.mark, seen?.mark]) {
-    if (mark !== undefined && mark !== null && contradicts(mark, marks)) return linkRefusals.diskOlder(node);
+    if (mark === undefined || mark === null || !contradicts(mark, marks)) continue;
+    const { address = hello.address } = record ?? {};
+    return address === hello.address
+      ? linkRefusals.diskOlder(node)
+      : linkRefusals.diskLeftBehind(node, hello.address, address);
   }
   const newest = Math.max(record?.started?.incarnation ?? 0, seen?.incarnation ?? 0);
   return incarnation < newest ? linkRefusals.olderIncarnation(node, incarnation, newest) : null;

@@ -73,6 +73,8 @@ export interface MeshStats {
 /** Lives of peers that are remembered. */
 const seenMax = 256;
 
+const secondProcessOf = (node: string): string => `a second process of ${node}`;
+
 export class WebSocketTransport implements Transport {
   readonly #options: WebSocketTransportOptions;
   readonly #settings: MeshSettings;
@@ -321,11 +323,14 @@ export class WebSocketTransport implements Transport {
   #refused(of: string, address: string, refusal: LinkRefusal, by: PeerRefusal['by'], isDoubtful = false): void {
     if (this.#isClosed || refusal.code === 'sameProcess') return;
     const { clock, log, refused } = this.#options;
-    if (this.#refusals.note(of, refusal, by, clock.nowMs())) {
+    // It must not pass for the cause when the link that stands is lost later.
+    const isOfTwin = refusal.code === 'identityInUse' || refusal.code === 'nodeIsCopy';
+    const name = isOfTwin && this.isLinked(of as NodeId) ? secondProcessOf(of) : of;
+    if (this.#refusals.note(name, refusal, by, clock.nowMs())) {
       const said = by === 'us' ? 'rejected a link with' : 'link rejected by';
-      log.warn({ peer: of, address, code: refusal.code }, `${said} ${of}: ${refusal.text}`);
+      log.warn({ peer: of, address, code: refusal.code }, `${said} ${name}: ${refusal.text}`);
     }
-    if (!isDoubtful) refused?.(this.#refusals.lastOf(of)!);
+    if (!isDoubtful) refused?.({ ...this.#refusals.lastOf(name)!, of });
   }
 
   #linked(greeted: Greeted): void {
@@ -356,6 +361,7 @@ export class WebSocketTransport implements Transport {
     peer.saidAddress(hello.address);
     this.#remember(hello);
     this.#refusals.forget(peer.node);
+    this.#refusals.forget(secondProcessOf(peer.node));
     this.#linksMade++;
     log.info({ peer: peer.node, address: greeted.address }, `connected to ${peer.node}`);
     this.#told.tell((events) => events.linked(peer.node));

@@ -11,6 +11,7 @@ import { resolve } from 'node:path';
 import { minuteMs } from '../../runtime/base/durations.ts';
 import { explained } from '../../runtime/base/errors.ts';
 import { abortAtDeadline } from '../../runtime/base/waiting.ts';
+import { formatTime } from '../../runtime/cli/units.ts';
 import { formatHostPort } from '../../runtime/config/host-ports.ts';
 import type { Listener } from '../../runtime/config/listeners.ts';
 import { isLoopback } from '../../runtime/config/loopback.ts';
@@ -192,10 +193,11 @@ export class TwinWatch {
   #report(address: string, verdict: 'copy' | 'rival', isLogged: boolean): void {
     const { self, clock } = this.#o.parts;
     const where = address === '' ? '' : ` (it gave the address ${address})`;
-    const outcome = verdict === 'copy' ? 'was refused' : 'is running, and it is not known which is the original';
-    const what = `a second process with the identity of ${self}${where} ${outcome}`;
+    const outcome = verdict === 'copy' ? 'was refused' : 'was running, and either of the two may be the copy';
+    const what = `at ${formatTime(clock.nowMs())}, a second process with the identity of ${self}${where} ${outcome}`;
     const cure =
-      'find out which machine is the copy, and stop it; to keep it for tests, run "ringpost cluster fork" on the copy';
+      'find out which machine is the copy, and stop it; to keep it for tests, run "ringpost cluster fork" on the copy; ' +
+      'this notice ends ten minutes after its last contact';
     this.#last = { problem: { code: 'nodeCopied', what, cure }, atMs: clock.monotonicMs() };
     if (isLogged)
       this.#o.log.error({ code: 'nodeCopied', address }, explained({ problem: `${what}.`, fix: `${cure}.` }).text);

@@ -54,6 +54,7 @@ export interface NodeOptions {
   readonly known?: WebSocketTransportOptions['known'];
   readonly join?: WebSocketTransportOptions['join'];
   readonly twins?: WebSocketTransportOptions['twins'];
+  readonly twins?: WebSocketTransportOptions['twins'];
   readonly settings?: Partial<MeshSettings>;
   readonly timeoutScale?: () => number;
   readonly port?: number;
@@ -125,6 +126,7 @@ export class MeshWorld {
       known: options.known ?? (() => null),
       ...(options.join === undefined ? {} : { join: options.join }),
       ...(options.twins === undefined ? {} : { twins: options.twins }),
+      twins: options.twins,
       misbehaved: (peer) => void made.misbehaved.push(peer),
       clock: systemClock,
       random: systemRandom,

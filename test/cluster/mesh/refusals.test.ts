@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { keyHashOf } from '../../../cluster/mesh/authority-bundle.ts';
+import { linkRefusals } from '../../../cluster/mesh/codes.ts';
 import type { NodeRecord } from '../../../cluster/membership/metadata/protocol.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { acquaint, Authority, linked, type MeshNode, MeshWorld, n1, n2, n3 } from './mesh-world.ts';
@@ -197,6 +198,20 @@ void describe('refused links', () => {
     await until(() => b.told.length === 3, 'the third life is linked');
     assert.deepEqual(b.told, ['linked n1', 'unlinked n1', 'linked n1']);
     for (const socket of Object.values(second)) await socket.closed();
+  });
+
+  void test('the refusal of a twin is not recorded for the node that is linked', async (t) => {
+    const world = new MeshWorld(t);
+    const judge = (_own, { node }, _known, link) => link && linkRefusals.identityInUse(node);
+    const b = await world.node(n2, { twins: () => ({ judge }) });
+    const peer = await world.played(n1);
+    await peer.link(b);
+    await until(() => b.told.length === 1, 'the original is linked');
+    const twin = await peer.socket(b);
+    twin.say({ kind: 'hello', hello: peer.hello('control', { incarnation: 2, linkId: 'twin' }) });
+    await twin.closed();
+    assert.equal(lastOf(b, 'a second process of n1'), 'identityInUse by us');
+    assert.equal(b.transport.links()[0].lastRefusal, null);
   });
 
   void test('the node whose turn it is not to dial is refused', async (t) => {

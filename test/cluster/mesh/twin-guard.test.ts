@@ -110,6 +110,14 @@ void test('a node waits at its first start after a move, and not at later ones',
   assert.equal(world.judge(restarted), undefined);
 });
 
+void test('the old directory of a moved node is told from its current one', () => {
+  const record = { state: 'member', address: clone.address, started: { incarnation: 2, mark: clone.marks[0] } };
+  const known = { certificateName: 'n1', record, seen: null };
+  const { code, text } = guardOf('n2').guard.judge({ ...facts, node: 'n2' }, original, known, null);
+  assert.equal(code, 'diskOlder');
+  assert.match(text, /at old:1 .* last ran at new:1.* start n1 from its current disk/);
+});
+
 void test('a hello keeps the age of a move, and one of an earlier release has none', () => {
   const { movedMs: _movedMs, ...earlier } = original;
   for (const hello of [original, { ...clone, movedIncarnation: 2 }, earlier])
