@@ -8,7 +8,15 @@
  */
 import type { AnswerTo } from '../../../runtime/actor/actor.ts';
 import { machineTimeOf } from '../../../runtime/base/clock.ts';
-import { type ErrorData, errorData, fallback, type OperationError, tryLater } from '../../../runtime/base/errors.ts';
+import {
+  type ErrorData,
+  errorData,
+  explained,
+  fallback,
+  OperationError,
+  problemOf,
+  tryLater,
+} from '../../../runtime/base/errors.ts';
 import { backoffMs, sleep } from '../../../runtime/base/waiting.ts';
 import {
   type Change,
@@ -74,8 +82,24 @@ export function changeInProgress(blocker: Change | null): OperationError {
 const leaseLost = (): OperationError =>
   tryLater('changeInterrupted', {
     problem: 'This change was interrupted. The cluster finishes what it has begun.',
-    fix: 'run "ringpost change list", check the result, and repeat the command if necessary.',
+    fix: 'run "ringpost change list", check the result, and repeat the command if necessary. "ringpost change cancel" stops it.',
   });
+
+/** A failed step may say that it changed nothing, which is not true of the change that it belongs to. */
+const asStepFailure = (error: ErrorData): ErrorData => ({
+  ...error,
+  text: error.text.replace(' Nothing was changed.', ''),
+});
+
+/** Keeps the code of the failure, because scripts match on it. */
+function unfinished(id: string, intent: Intent, failure: ErrorData, cause: unknown): OperationError {
+  const outcome = ['addAccount', 'addAddress', 'addGroup'].includes(intent.kind) ? 'finish or undo' : 'finish';
+  const message = explained({
+    problem: `${problemOf(failure)} The ${titleOf(intent)} has begun, and the cluster will ${outcome} it when it can.`,
+    fix: `run "ringpost status" for the cause, and "ringpost change list" to follow it. "ringpost change cancel ${id}" stops it, but undoes nothing.`,
+  });
+  return new OperationError({ ...failure, ...message }, cause);
+}
 
 export class HeldLease implements Lease {
   readonly #isResumed: boolean;
@@ -130,13 +154,16 @@ export class HeldLease implements Lease {
       this.#finished.add(titleOf(intent));
       return result;
     } catch (error) {
-      const failure = errorData(error);
+      const failure = asStepFailure(errorData(error));
       const isUnfinished = failure.transient
         ? this.#hasWritten || this.#isResumed
         : this.#hasWritten && !(intent.kind === 'request' && intent.endsAtRefusal);
       if (isUnfinished) this.#failure = failure;
       else this.#intent = null;
-      throw error;
+
+      // A bug is thrown as it is, so that it is logged.
+      const isExplained = isUnfinished && error instanceof OperationError && error.transient;
+      throw isExplained && error.code !== 'changeInterrupted' ? unfinished(this.#id.id, intent, failure, error) : error;
     }
   }
 
@@ -154,7 +181,7 @@ export class HeldLease implements Lease {
       return answer;
     } catch (error) {
       const { transient, code } = errorData(error);
-      this.#hasWritten ||= transient && code !== 'storageFull';
+      this.#hasWritten ||= transient && code !== 'storageFull' && code !== 'actorPaused';
       throw error;
     } finally {
       this.#writes.delete(sent);

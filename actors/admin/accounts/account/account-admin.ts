@@ -34,6 +34,7 @@ import { type AdminContext, adminRow } from '../../endpoints/admin-context.ts';
 import { listInherited } from '../../../people/life-cycle/walk.ts';
 import { removalImpacts } from './removal-impacts.ts';
 import { changing } from '../../../people/change/changing.ts';
+import { refuseIfPaused } from '../../../people/change/paused-mailbox.ts';
 import { changeRow } from '../../endpoints/change-row.ts';
 
 /** Accounts of one call that are made, or looked at, at the same time. */
@@ -210,7 +211,10 @@ export const accountRemove = changeRow({
   impacts: removalImpacts,
   subject: removalSubject,
   repeat: 'always',
-  run: (context, { address, purge }) => removeAccount(context, address, purge),
+  async run(context, { address, purge }) {
+    await refuseIfPaused(context, address);
+    return await removeAccount(context, address, purge);
+  },
 });
 
 export interface ImportOutcome {

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { refuseIfManaged } from '../../../directory/account/protocol.ts';
 import { parseAddress } from '../../../mail/address.ts';
 import { walkHoldings } from '../../../people/life-cycle/walk.ts';
+import { refuseIfPaused } from '../../../people/change/paused-mailbox.ts';
 import { changeRow } from '../../endpoints/change-row.ts';
 import { ownerOf, renameAccount } from '../../../people/account/rename.ts';
 
@@ -25,6 +26,7 @@ export const accountRename = changeRow({
     const [from, to] = [parseAddress(args.address), parseAddress(args.newAddress)];
     const owner = await ownerOf(context, from);
     if (owner !== null) refuseIfManaged(owner, 'address');
+    await refuseIfPaused(context, args.address);
     return await renameAccount(context, from, to);
   },
 });
