@@ -23,7 +23,7 @@ void test('a paused mailbox defers new mail, and its mail can be fetched', async
 
   const { keys } = (await node.admin('actor-list', { kind: 'mailbox' })) as { keys: string[] };
   for (const key of keys) await node.admin('actor-pause', { kind: 'mailbox', key });
-  assert.match(await send('during'), /"code":451.*has paused this mailbox/);
+  assert.match(await send('during'), /"code":451.*Temporary local problem/);
   assert.match(JSON.stringify(await node.admin('status', {})), /"code":"actorPaused"/);
 
   const imap = new ImapClient(port);

@@ -45,6 +45,7 @@ export const replies = {
   httpRequest: reply(421, '4.7.0', 'This is not a web server'),
   endlessCommand: reply(421, '4.7.0', 'Command line is not terminated'),
   internal: reply(451, '4.3.0', 'Internal error, try again later'),
+  notNow: reply(451, '4.3.0', 'Temporary local problem, try again later'),
   sizeLimitUnknown: reply(451, '4.3.2', 'Not ready for a message of this size, try again later'),
   overloadedAtConnect: reply(421, '4.4.5', 'Server is overloaded, try again later'),
   overloaded: reply(451, '4.4.5', 'Server is overloaded, try again later'),
@@ -135,6 +136,10 @@ const repliesByErrorCode: ReadonlyMap<string, Reply> = new Map<string, Reply>([
   ['turnTooLarge', replies.tooManyRecipients],
   ['headerTooLarge', replies.headerTooLarge],
   ['tooManyRecipients', replies.tooManyRecipients],
+  // These texts are for the operator, and can name actors and handlers.
+  ['actorPaused', replies.notNow],
+  ['turnDelayed', replies.notNow],
+  ['turnInterrupted', replies.notNow],
 ]);
 
 /** What the client is told when asking the core failed. Anything unknown is transient: the client keeps the mail. */
