@@ -85,7 +85,8 @@ async function cancelPages(
   request: ControlRequest,
   args: z.infer<typeof cancelArgs>,
 ): Promise<Cancelled> {
-  const { kind, key, name, dryRun } = args;
+  const { kind, key } = request;
+  const { name, dryRun } = args;
   const sorts = sortsOfWork.filter((sort) => args[sort]);
   const page = (sort: SortOfWork, after: string | null, isTrial: boolean) =>
     core.inspect('cancelWork', {
@@ -118,17 +119,30 @@ async function cancelPages(
   return { kind, key, dryRun, count, groups, hasMore: false };
 }
 
+/** What an application knows about its actors. */
+export interface ControlHooks {
+  /** Returns the real key, if the operator has given another name of the actor. */
+  keyOf?(context: EndpointContext, actor: Actor): Promise<string>;
+  /** Returns sentences about other work that a resume may set going. */
+  resumeNotes?(context: EndpointContext): Promise<string[]>;
+}
+
 /** @param isOffered selects the kinds that the commands accept */
-export function actorControl(isOffered: ShowsKeys) {
-  async function requestOf(context: EndpointContext, { kind, key }: Actor): Promise<ControlRequest> {
+export function actorControl(isOffered: ShowsKeys, hooks: ControlHooks = {}) {
+  async function requestOf(context: EndpointContext, actor: Actor): Promise<ControlRequest> {
     await requireFeature(context, controlLevel);
+    const { kind } = actor;
+    const key = (await hooks.keyOf?.(context, actor)) ?? actor.key;
     return { shard: await shardToShow(context.core, kind, key, isOffered), kind, key, by: context.principal.id };
   }
 
-  const switching = (topic: string) => async (context: EndpointContext, actor: Actor) => ({
-    ...actor,
-    ...((await context.core.inspect(topic, await requestOf(context, actor))) as PauseAnswer),
-  });
+  async function switchActor(
+    topic: string,
+    context: EndpointContext,
+    request: ControlRequest,
+  ): Promise<Actor & PauseAnswer> {
+    return { kind: request.kind, key: request.key, ...((await context.core.inspect(topic, request)) as PauseAnswer) };
+  }
 
   const pause = adminRow({
     name: 'actor-pause',
@@ -137,7 +151,7 @@ export function actorControl(isOffered: ShowsKeys) {
     harmless: 'Its work waits, and its commands fail with a transient error.',
     args: actorArgs,
     auditFields,
-    run: switching('pauseActor'),
+    run: async (context, actor) => await switchActor('pauseActor', context, await requestOf(context, actor)),
   });
 
   const resume = adminRow({
@@ -147,7 +161,11 @@ export function actorControl(isOffered: ShowsKeys) {
     harmless: 'Only runs the work that waited.',
     args: actorArgs,
     auditFields,
-    run: switching('resumeActor'),
+    async run(context, actor) {
+      const request = await requestOf(context, actor);
+      const notes = (await hooks.resumeNotes?.(context)) ?? [];
+      return { ...(await switchActor('resumeActor', context, request)), notes };
+    },
   });
 
   const cancel = adminRow({
@@ -173,7 +191,9 @@ export function actorControl(isOffered: ShowsKeys) {
       text: ({ kind, key, changed, exists }) =>
         linesOf(
           `${kind} ${key} ${changed ? 'is paused' : 'was paused already'}.`,
-          ...(exists ? [] : ['It has no rows and no timers. Check the key.']),
+          ...(exists
+            ? []
+            : ['It has no rows and no timers. That is normal for a stateless actor; otherwise check the key.']),
           `To undo it, run: ${commandLine('actor resume', [kind, key])}`,
         ),
     }),
@@ -184,10 +204,11 @@ export function actorControl(isOffered: ShowsKeys) {
       args: actorArguments,
       examples: ['ringpost actor resume delivery-domain example.net'],
       request: actorIn,
-      text: ({ kind, key, changed, notices }) =>
+      text: ({ kind, key, changed, notices, notes }) =>
         linesOf(
           `${kind} ${key} ${changed ? 'is resumed' : 'was not paused'}.`,
           ...(notices === 0 ? [] : [`It has yet to run ${formatPlural(notices, 'notice')}.`]),
+          ...notes,
         ),
     }),
     cancelCli(cancel),

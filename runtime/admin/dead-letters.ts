@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { CliRow } from '../cli/cli-row.ts';
 import { wrongUsage } from '../cli/codes.ts';
-import { formatTime } from '../cli/units.ts';
+import { formatPlural, formatTime } from '../cli/units.ts';
 import type { Input } from '../cli/input.ts';
 import { dayMs } from '../base/durations.ts';
 import type { ErrorData } from '../base/errors.ts';
@@ -90,28 +90,51 @@ export const deadLettersAdmin = [deadLettersList, deadLettersRetry, deadLettersD
 const droppedOption = { flags: '--dropped', summary: 'select the dead letters that were dropped within the last day' };
 const purgeOption = { flags: '--purge', summary: 'erase at once; this cannot be undone' };
 
+const cancelledOption = {
+  flags: '--cancelled',
+  summary: 'with --all, also retry the work that an operator has cancelled',
+};
+
+const isCancelled = ({ error }: ListedDeadLetter): boolean => error.code === 'cancelled';
+
+const idOf = ({ id }: ListedDeadLetter): string => id;
+
 const listArgs = (input: Input): { readonly dropped?: true } => (input.flag('dropped') ? { dropped: true } : {});
 
 const actingCli = (verb: 'retry' | 'drop', row: typeof deadLettersRetry, result: string): CliRow => ({
   name: `dead-letters ${verb}`,
   permission: row.permission,
   summary: row.summary,
-  details: 'With --all, applies to every entry that "ringpost dead-letters list" shows.',
+  details: `With --all, applies to every entry that "ringpost dead-letters list" shows${verb === 'retry' ? ', except for the work that "ringpost actor cancel" has cancelled' : ''}.`,
   args: [{ name: '[id]', summary: 'dead letter id, e.g. 12.345' }],
   options: [
     { flags: '--all', summary: 'select all listed dead letters' },
     droppedOption,
-    ...(verb === 'drop' ? [purgeOption] : []),
+    verb === 'drop' ? purgeOption : cancelledOption,
   ],
   examples: [`ringpost dead-letters ${verb} 12.345`, `ringpost dead-letters ${verb} --all`],
   needs: 'node',
   async run(cli, input) {
     const id = input.argumentOr('id', null);
     if ((id === null) !== input.flag('all')) throw wrongUsage('Specify either a dead letter id or --all.');
-    const ids = id === null ? (await cli.node.call(deadLettersList, listArgs(input))).map((letter) => letter.id) : [id];
+
+    const listed = id === null ? await cli.node.call(deadLettersList, listArgs(input)) : [];
+    // Cancelled work would start the loop again that the operator has ended.
+    const skipped = verb === 'retry' && !input.flag('cancelled') ? listed.filter(isCancelled).map(idOf) : [];
+    const ids = id === null ? listed.map(idOf).filter((one) => !skipped.includes(one)) : [id];
     for (const one of ids) await cli.node.call(row, { id: one, ...(input.flag('purge') && { purge: true }) });
-    await cli.print({ ids, done: true }, () =>
-      ids.length === 0 ? 'There are no dead letters.' : `${ids.join(', ')}: ${result}`,
+
+    const lines = ids.length === 0 ? [] : [`${ids.join(', ')}: ${result}`];
+    if (skipped.length > 0) {
+      lines.push(
+        `Skipped ${formatPlural(skipped.length, 'dead letter')} that an operator has cancelled. To retry cancelled work, give its id or add --cancelled.`,
+      );
+    }
+    if (skipped.length > 0 && listed.length === listedMax)
+      lines.push(`Only the first ${listedMax} dead letters were read. Drop the cancelled ones to reach the others.`);
+    await cli.print(
+      { ids, done: true, ...(skipped.length > 0 && { skipped }) },
+      () => lines.join('\n') || 'There are no dead letters.',
     );
   },
 });

@@ -107,13 +107,14 @@ export class ActorControl {
 
   /** Cancels or lists one page. @throws {OperationError} `actorProtected`, `actorNotPaused`, `notLeader` */
   async cancel(request: CancelRequest): Promise<CancelPage> {
-    const { clock, done } = this.#o;
-    const { kind, sort, dryRun, by } = request;
+    const { clock, pauses, done } = this.#o;
+    const { kind, key, sort, dryRun, by } = request;
     const error = refused('cancelled', `Cancelled by ${by}.`).data;
 
     const page = await this.#step(request, (activation): CancelPage => {
       if (isProtected(activation.kind)) throw protectedActor(kind);
-      if (sort === 'timers' && activation.kind.control?.protects === 'timers') throw protectedTimers(request);
+      if (sort === 'timers' && activation.kind.control?.protects === 'timers')
+        throw protectedTimers(request, pauses.find(activation.shard, kind, key)?.description.isResumed === false);
 
       const names: string[] = [];
       const untilMs = clock.monotonicMs() + sliceMsMax;
@@ -260,10 +261,12 @@ const protectedActor = (kind: string) =>
     fix: 'run "ringpost actor top" to find the actor that keeps it busy.',
   });
 
-const protectedTimers = ({ kind, key }: ControlRequest) =>
+const protectedTimers = ({ kind, key }: ControlRequest, isPaused: boolean) =>
   refused('actorProtected', {
     problem: `The timers of kind "${kind}" cannot be cancelled, because accepted data or a deadline waits for them.`,
-    fix: `stop them with: ${commandLine('actor pause', [kind, key])}`,
+    fix: !isPaused
+      ? `stop them with: ${commandLine('actor pause', [kind, key])}`
+      : 'leave the actor paused. Its timers do not run until it is resumed.',
   });
 
 const notPaused = (kind: string, key: string) =>

@@ -113,6 +113,9 @@ void test('an operator finds and ends a loop of notices, and a timer that fails'
     (await json('status')).problems.flatMap(({ code }: { code: string }) => (code === 'dataInMemory' ? [] : code)),
     ['deadLetters'],
   );
+  assert.match(await screen('dead-letters retry --all'), /^Skipped 2 dead letters .*--cancelled/);
+  assert.equal((await json('dead-letters list')).length, 2);
+  assert.equal((await json('dead-letters retry --all --cancelled')).ids.length, 2);
   assert.ok(logged.includes('timer rest of player left: unexpected error'));
   assert.ok(logged.includes('an operator paused player left'));
 });

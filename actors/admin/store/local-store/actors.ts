@@ -8,19 +8,48 @@ import {
   actorsPermission,
   shardToShow,
 } from '../../../../runtime/admin/actors.ts';
+import { fallback } from '../../../../runtime/base/errors.ts';
 import { formatSize } from '../../../../runtime/base/sizes.ts';
 import { commandFor } from '../../../../runtime/cli/endpoint-calls.ts';
 import { formatCount, safeText } from '../../../../runtime/cli/units.ts';
+import { changeList } from '../../../directory/changes/protocol.ts';
+import { mailboxOf, query } from '../../../operations/calls/directory.ts';
+import { describeChange } from '../../../people/change/intent.ts';
+import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { clusterWide } from '../../endpoints/access.ts';
-import { adminRow } from '../../endpoints/admin-context.ts';
+import { type AdminContext, adminRow } from '../../endpoints/admin-context.ts';
 
 /** Their keys are ids, addresses and domains that other commands show too. Other keys can be hashes of logins or messages. */
 const shownKinds: readonly string[] = ['account', 'address', 'delivery-domain', 'group', 'local-domain', 'mailbox'];
 
+const notesMax = 5;
+
 const showsKeys = (kind: string): boolean => shownKinds.includes(kind);
 const listing = actorListing(showsKeys, () => true);
 
-const control = actorControl(() => true);
+/** The key of a mailbox or an account is its id, but operators know its address. */
+async function keyOf(context: AdminContext, { kind, key }: { kind: string; key: string }): Promise<string> {
+  if ((kind !== 'mailbox' && kind !== 'account') || !key.includes('@')) return key;
+
+  const { mailboxId, accountId } = await mailboxOf(context, key);
+  return kind === 'mailbox' ? mailboxId : accountId;
+}
+
+async function addressesOf(context: AdminContext, mailboxId: string): Promise<readonly string[]> {
+  const summary = query(context, mailboxes.ref(mailboxId), { kind: 'summary', withAddresses: true });
+  return (await summary.catch(fallback(null)))?.addresses ?? [];
+}
+
+/** Names the interrupted changes, which may have waited for the actor. The resume must work without their list. */
+async function resumeNotes({ core, principal }: AdminContext): Promise<string[]> {
+  const all = await core.query(changeList, { kind: 'list' }, { principal, timeoutMs: 1_000 }).catch(fallback([]));
+  return all
+    .filter(({ state }) => state === 'interrupted')
+    .slice(0, notesMax)
+    .map((change) => `The cluster will finish the interrupted ${describeChange(change)}. See "ringpost change list".`);
+}
+
+const control = actorControl(() => true, { keyOf, resumeNotes });
 
 const actorShow = adminRow({
   name: 'actor-show',
@@ -28,10 +57,14 @@ const actorShow = adminRow({
   summary: 'Count the rows and timers of an actor',
   args: actorArgs,
   access: clusterWide,
-  async run({ core }, { kind, key }) {
+  async run(context, actor) {
+    const { core } = context;
+    const { kind } = actor;
+    const key = await keyOf(context, actor);
     const shard = await shardToShow(core, kind, key, showsKeys);
     const { rows, timers } = (await core.inspect('actorSize', { shard, kind, key })) as ActorSize;
-    return { kind, key, shard, rows, timers };
+    const addresses = kind === 'mailbox' ? await addressesOf(context, key) : [];
+    return { kind, key, shard, rows, timers, ...(addresses.length > 0 && { addresses }) };
   },
 });
 
@@ -48,13 +81,14 @@ export const actorsCli = [
   listing.command,
   commandFor(actorShow, {
     name: 'actor show',
-    details: `It shows no content, and sizes exclude message bodies. The kinds are ${shownKinds.join(', ')}.`,
+    details: `It shows no content, and sizes exclude message bodies. The kinds are ${shownKinds.join(', ')}. The key of a mailbox or an account is its id, or one of its addresses.`,
     args: actorArguments,
     examples: ['ringpost actor show local-domain example.org'],
     request: (input) => ({ kind: input.argument('kind'), key: input.argument('key') }),
-    text: ({ kind, key, shard, rows, timers }) =>
+    text: ({ kind, key, shard, rows, timers, addresses }) =>
       [
         `${kind} ${safeText(key)} · shard ${shard}`,
+        ...(addresses === undefined ? [] : [`  for     ${safeText(addresses.join(', '))}`]),
         `  rows    ${describe(rows)}`,
         `  timers  ${describe(timers)}`,
       ].join('\n'),

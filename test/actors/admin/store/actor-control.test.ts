@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { policyOf } from '../../../../actors/delivery/delivery-domain/policy.ts';
 import { deliveryDomains } from '../../../../actors/delivery/delivery-domain/protocol.ts';
+import { errorReply } from '../../../../actors/edge/smtp/replies.ts';
 import { kinds } from '../../../../app/kinds.ts';
-import { refused } from '../../../../runtime/base/errors.ts';
+import { actorPaused, turnDelayed, turnInterrupted } from '../../../../runtime/actor/codes.ts';
+import { errorData, refused } from '../../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
 import { simulatedOffice } from '../../../sim/office/office.ts';
 import type { OfficeOptions } from '../../../sim/office/office-world.ts';
@@ -30,7 +32,57 @@ void test('a paused mailbox defers its mail and can be read, and the audit log n
   assert.equal((await office.jmap(ann, (user) => user.call('Email/query'))).ids.length, 1);
   assert.match((await office.cli(['actor', 'paused'])).text, new RegExp(`mailbox ${key} +paused .* local +0`));
   assert.match((await office.cli(['audit', '--action', 'actor-pause'])).text, new RegExp(key));
-  assert.match((await office.cli(['actor', 'pause', 'mailbox', 'typo'])).text, /Check the key/);
+  assert.match((await office.cli(['actor', 'pause', 'mailbox', 'typo'])).text, /check the key/);
+});
+
+void test('an address stands for its mailbox', async (t) => {
+  const office = await officeFor(t);
+  const key = await office.jmap(ann, async ({ ref }) => ref.key);
+  assert.equal((await office.json(['actor', 'pause', 'mailbox', ann])).key, key);
+  assert.deepEqual((await office.json(['actor', 'show', 'mailbox', key])).addresses, [ann]);
+  await assert.rejects(office.json(['actor', 'pause', 'mailbox', 'typo@example.org']), { code: 'noSuchAddress' });
+  await assert.rejects(office.call('actor-cancel', { kind: 'mailbox', key: ann, timers: true, dryRun: true }), {
+    code: 'actorProtected',
+    message: /leave the actor paused/,
+  });
+  assert.equal((await office.json(['actor', 'resume', 'mailbox', ann])).changed, true);
+});
+
+void test('a paused mailbox refuses a removal and a rename before their first step', async (t) => {
+  const office = await officeFor(t);
+  const before = await office.json(['account', 'list']);
+  await office.json(['actor', 'pause', 'mailbox', ann]);
+  for (const words of [`remove ${ann} --yes`, `rename ${ann} anna@example.org`]) {
+    const refusal = { code: 'actorPaused', message: /Nothing was changed/ };
+    await assert.rejects(office.json(['account', ...words.split(' ')]), refusal);
+  }
+  assert.deepEqual(await office.json(['change', 'list']), { changes: [] });
+  assert.deepEqual(await office.json(['account', 'list']), before);
+});
+
+void test('a change that a pause interrupts says that it has begun, and a resume names it', async (t) => {
+  const office = await officeFor(t, { background: [] });
+  const { core } = office.node().context;
+  const ask = core.ask.bind(core);
+  t.mock.method(core, 'ask', async (ref: any, command: any, options: any) => {
+    if (command.kind === 'reserve') await office.json(['actor', 'pause', 'mailbox', ann]);
+    return await ask(ref, command, options);
+  });
+  const error = await office.json(['account', 'rename', ann, 'anna@example.org']).catch(errorData);
+
+  const [{ id, lastError }] = (await office.json(['change', 'list'])).changes;
+  assert.deepEqual([error.code, error.transient], ['actorPaused', true]);
+  assert.match(error.text, new RegExp(`has begun, and the cluster will finish it.*change list.*change cancel ${id}`));
+  assert.doesNotMatch(error.text + lastError.text, /Nothing was changed/);
+  assert.match((await office.cli(['actor', 'resume', 'mailbox', ann])).text, /interrupted account rename of ann@/);
+});
+
+void test('SMTP clients are not told about pauses, actors or handlers', () => {
+  const turn = 'command "deliver" of mailbox 01m7';
+  for (const error of [actorPaused('mailbox'), turnDelayed(turn), turnInterrupted(turn, 'did not return')]) {
+    const { code, lines } = errorReply(error);
+    assert.deepEqual([code, lines], [451, ['Temporary local problem, try again later']]);
+  }
 });
 
 void test('a paused delivery domain records the result of a running attempt, and starts no other', async (t) => {
