@@ -79,7 +79,9 @@ class Interrupter {
       if (steps >= stepsMax) return await this.#judge(frame, 'endProcess', above, reason);
 
       await this.#step(isSafe ? 'Debugger.stepInto' : 'Debugger.stepOut');
-      if (this.#pause === null && !isSafe) {
+      // A step ends only in deoptimized code. Another step from there could enter Node's own code again, in each round of a loop.
+      isDeoptimized = isSafe || this.#pause !== null;
+      if (!isDeoptimized) {
         // The loop is in code that cannot be dropped. V8 ignores a pause until the step has ended or is cancelled.
         steps += stepsMax / 5;
         await this.#session.post('Debugger.disable');
@@ -87,7 +89,6 @@ class Interrupter {
         await this.#session.post('Debugger.enable');
       }
       pause = await this.#paused();
-      isDeoptimized = isSafe;
     }
   }
 

@@ -22,6 +22,8 @@ export interface ProcessWatchdogOptions {
 
 /** A turn that has used up its time once gets this share of it in later attempts. */
 const repeatedShare = 1 / 4;
+/** A flush does not wait for the line that the thread pool is writing, and a kill would lose it. */
+const lastLineMs = 250;
 
 /** The inspector reaches only the main thread, so the turns of a node in a worker are shown to no watcher. */
 const state = isMainThread ? sharedTurnState() : new Int32Array(3);
@@ -131,6 +133,7 @@ export class ProcessWatchdog implements Watchdog {
   readonly #end = (cause: Interruption): void => {
     this.#running!.doomed(cause);
     this.#o.log.flush();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, lastLineMs);
     this.#marks.kill();
   };
 }

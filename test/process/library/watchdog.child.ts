@@ -22,6 +22,10 @@ const ways: Readonly<Record<string, (turn: Turn) => unknown>> = {
       }
     }
   },
+  /** Each step of the debugger into this loop enters Node's own code. */
+  polling() {
+    while (process.cpuUsage().user > 0);
+  },
   regex: () => /^(a+)+$/.test(`${'a'.repeat(60)}b`),
   generator() {
     for (const one of ones()) if (one === 0) return;

@@ -15,7 +15,7 @@ const outcomesOf = (output: string): string[] => output.match(/(?<=^=> ).*/gm) ?
 const failed = (way: string): string => `${way}: turnInterrupted, transient: false, row: null`;
 
 void test('a handler that loops or exits is interrupted and named, and one that is only blocked is not', (t) => {
-  const ways = ['loop', 'regex', 'exit', 'abort'];
+  const ways = ['loop', 'polling', 'regex', 'exit', 'abort'];
   const { status, stdout } = runChild(tempDir(t), [...ways, 'blocked']);
 
   assert.deepEqual(outcomesOf(stdout), [...ways.map(failed), 'blocked: ok, row: blocked']);
