@@ -61,7 +61,8 @@ void test('a fork of an encrypted node has its mail, contacts no outside system,
   match((await showMail(copy, ann, (await untilListed(copy, ann, 1, waitMsMax))[0]!.uid)).toString(), /Subject: first/);
   await set(copy, { 'backup.every': '1d', 'alerts.queueAge': '1s', 'alerts.fireAfter': '0' });
   await receive(copy, ann, 'second');
-  await run(dataDir, 'queue release --all --yes');
+  for (const line of ['queue release --all --yes', 'queue list'])
+    match((await attempt(dataDir, line)).stderr, /test cluster\. An entry is never sent/);
   await untilShown(copy, 'queue list --json', 'sends only to rehearsal.recipients');
   await untilShown(copy, 'status', 'QueueOld');
   deepEqual([[...contacted], [...new Set(s3.requests.map(({ method }) => method))]], [[], ['GET']]);

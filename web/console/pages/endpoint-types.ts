@@ -210,5 +210,5 @@ export interface ExportedEndpoints {
   'webhook-set': (typeof import('../../../actors/admin/sending/webhook/webhook-admin.ts'))['webhookSet'];
   'webhook-show': (typeof import('../../../actors/admin/sending/webhook/webhook-admin.ts'))['webhookShow'];
   'webhook-test': (typeof import('../../../actors/admin/sending/webhook/webhook-admin.ts'))['webhookTest'];
-  'whoami': (typeof import('../../../actors/admin/access/operator/whoami.ts'))['whoami'];
+  'whoami': (typeof import('../../../actors/admin/endpoints/whoami.ts'))['whoami'];
 }

@@ -20,6 +20,7 @@ import {
 import { queueLimitsCli } from './queue-limits.ts';
 import type { QueueCursor, QueuePage } from '../../../people/queue/queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
+import { noteIfTestCluster } from './test-cluster-note.ts';
 import { accountArgOf, accountOption } from '../../../people/queue/selected-account.ts';
 
 /** Row after row, a page of the node's at a time. */
@@ -96,6 +97,7 @@ const list: CliRow = {
       json: itemJson,
       empty: isDropped ? 'No dropped entries can be restored.' : 'No queued messages.',
     });
+    if (!isDropped) await noteIfTestCluster(cli);
   },
 };
 

@@ -26,11 +26,14 @@ import {
   queuesOf,
 } from '../../../people/queue/queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
+import { noteIfTestCluster } from './test-cluster-note.ts';
 import { type AdminContext, adminRow } from '../../endpoints/admin-context.ts';
 import { selectAccount, type SelectedAccount } from '../../../people/queue/selected-account.ts';
 
 const actions = ['retry', 'hold', 'release', 'drop', 'undrop', 'reroute', 'purge'] as const;
 export type QueueAction = (typeof actions)[number];
+
+const sendingActions: readonly QueueAction[] = ['retry', 'release', 'undrop', 'reroute'];
 
 /** Domains that one call goes through. */
 const domainsPerCall = 20;
@@ -290,6 +293,7 @@ async function runControl(cli: Cli, input: Input, action: QueueAction): Promise<
       : input.flag('yes') && endsAccountHold(action, selection);
   const outcome = isMeant ? await control(false) : planned;
   await cli.print(outcome, formatOutcome);
+  if (outcome.count > 0 && sendingActions.includes(action)) await noteIfTestCluster(cli);
 }
 
 async function isAgreed(cli: Cli, planned: Outcome): Promise<boolean> {

@@ -15,7 +15,7 @@ const backupOfLibrary = (location: string): OperationError =>
 export const targetServer: TargetServer = {
   settingsEndpoint: backupSettings,
   async isRehearsal(node) {
-    const { whoami } = await import('../../access/operator/whoami.ts');
+    const { whoami } = await import('../../endpoints/whoami.ts');
     return (await node.call(whoami, {})).isRehearsal === true;
   },
   backupOfLibrary,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { localCaller } from '../../../../actors/operations/calls/caller.ts';
 import { invoke } from '../../../../actors/admin/endpoints/invoke.ts';
-import { type Identity, whoami } from '../../../../actors/admin/access/operator/whoami.ts';
+import { type Identity, whoami } from '../../../../actors/admin/endpoints/whoami.ts';
 import { makeServices } from '../../../../actors/edge/http/services.ts';
 import { AlertService } from '../../../../actors/operations/alerts/service.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
