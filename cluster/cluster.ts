@@ -79,6 +79,7 @@ export class Cluster implements CoreCluster {
   readonly mayIndex = (): boolean => isOn(this.membership.map, '0.3.0');
   readonly mayConvertStore = (): boolean => isOn(this.membership.map, feature.storeFrames);
   readonly needsFullNode = (shard: ShardId): boolean => this.#fullReplicas.needsFullNode(shard);
+  readonly isSingleNode = (): boolean => this.#knownPeers.isSingleNode;
   readonly peerClockOffsets = (): readonly number[] => this.liveness.clockOffsets();
   readonly calls: PeerCalls;
   readonly #fullReplicas: FullReplicas;

@@ -42,6 +42,10 @@ export class KnownPeers {
     this.#tell();
   }
 
+  get isSingleNode(): boolean {
+    return this.#members().every((node) => node === this.#o.self);
+  }
+
   #isRemoved(node: NodeId): boolean {
     return this.#o.map()?.nodes.some(({ id, state }) => id === node && state === 'removed') === true;
   }

@@ -142,8 +142,10 @@ export const storeConfig = configPart({
         min: 64 * mebibyte,
         max: 64 * 1024 * gibibyte,
         does:
-          'Maximum size of the store file. New data is rejected at 90% of it. It reserves only address space, so ' +
-          'lower it only to limit disk use where the file system has no quota.',
+          'Limit for the data in the store. The node is low on space at 90% of it, and accepts only deletions at 97.5%. ' +
+          'Recent writes count at least twice, because the log holds a second copy, so a burst can be rejected for ' +
+          'some seconds before the store is full. The file also holds free pages, and can grow beyond the limit. ' +
+          'It reserves only address space, so lower it only to limit disk use where the file system has no quota.',
       }),
       conversionBytesPerSecond: sizeBytes({
         default: 32 * mebibyte,

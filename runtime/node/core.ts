@@ -63,6 +63,8 @@ export interface CoreCluster {
   mayConvertStore?(): boolean;
   /** True if the shard can commit only with a node whose disk is full. */
   needsFullNode?(shard: ShardId): boolean;
+  /** True if the cluster has no other member. */
+  isSingleNode?(): boolean;
   /** Returns the wall clocks of the peers that are up, each less this node's monotonic clock. */
   peerClockOffsets?(): readonly number[];
   /** Enforces a durability level above the majority. */

@@ -119,7 +119,7 @@ async function status(facts: NodeFacts, startedAtMs: number) {
 function problems({ core, edges, certificate, problems: others }: NodeFacts): NodeProblem[] {
   const found: NodeProblem[] = [];
   const { guard } = core;
-  const { low, full } = spaceProblemsAt(guard.limit());
+  const { low, full } = spaceProblemsAt(guard.limit(), core.cluster.isSingleNode?.() === true);
   if (guard.isLow()) found.push({ code: 'lowSpace', what: `${low.effect}: ${guard.describe()}`, cure: low.fix });
   if (guard.isFull()) found.push({ code: 'diskFull', what: full.effect, cure: full.fix });
   const inMemory = inMemoryWarning(core.directory.path);

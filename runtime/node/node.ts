@@ -266,6 +266,7 @@ export class Node {
       clock,
       log,
       refill: core.refillReserves,
+      isSingleNode: () => core.cluster.isSingleNode?.() === true,
       report: (problem) =>
         problem === null ? this.#health.met(conditions.space) : this.#health.unmet(conditions.space, problem),
     });

@@ -9,6 +9,7 @@ export interface SpaceWatchOptions {
   readonly clock: Clock;
   readonly log: Pick<Logger, 'info' | 'warn' | 'error'>;
   readonly refill: () => void;
+  readonly isSingleNode: () => boolean;
   /** Receives the reason why the node is not ready, or null when it has enough space. */
   readonly report: (problem: string | null) => void;
 }
@@ -31,17 +32,31 @@ export const spaceProblems = {
 } as const;
 
 const mapFix = 'delete data, or raise store.mapBytesMax and restart the node';
+const mapFull = 'the store has reached store.mapBytesMax: the node accepts only deletions';
 const mapProblems = {
   low: { effect: spaceProblems.low.effect, fix: mapFix },
   full: {
-    effect:
-      'the store has reached store.mapBytesMax: the node accepts only deletions, and stops replicating while other nodes have a majority',
+    effect: `${mapFull}, and stops replicating while other nodes have a majority`,
     fix: `${mapFix}. A node that has stopped replicating receives no deletions, so run "ringpost rebuild" after them`,
   },
 } as const;
 
-export const spaceProblemsAt = (limit: SpaceLimit): typeof spaceProblems | typeof mapProblems =>
-  limit === 'map' ? mapProblems : spaceProblems;
+const fullSingleNode = {
+  disk: {
+    effect: 'the disk is full: the node accepts only deletions',
+    fix: 'free up space, enlarge the disk, or delete data',
+  },
+  map: { effect: mapFull, fix: mapFix },
+} as const;
+
+type SpaceProblems = Readonly<Record<'low' | 'full', { readonly effect: string; readonly fix: string }>>;
+
+export function spaceProblemsAt(limit: SpaceLimit, isSingleNode: boolean): SpaceProblems {
+  const inCluster = limit === 'map' ? mapProblems : spaceProblems;
+  if (!isSingleNode) return inCluster;
+
+  return { low: { effect: 'the node rejects new data', fix: inCluster.low.fix }, full: fullSingleNode[limit] };
+}
 
 export function watchSpace(options: SpaceWatchOptions): { readonly topic: Topic; readonly end: () => void } {
   const { guard, clock, log, refill, report } = options;
@@ -54,7 +69,7 @@ export function watchSpace(options: SpaceWatchOptions): { readonly topic: Topic;
       log.info({ space: level }, guard.describe());
       report(null);
     } else {
-      const { effect, fix } = spaceProblemsAt(limit)[level];
+      const { effect, fix } = spaceProblemsAt(limit, options.isSingleNode())[level];
       log[level === 'full' ? 'error' : 'warn']({ space: level }, `${effect} (${guard.describe()}). Fix: ${fix}.`);
       report(level === 'full' ? `${effect} (${guard.describe()})` : guard.describe());
     }

@@ -112,7 +112,10 @@ export class SpaceGuard {
     const verdict = this.isLow() ? shortage : 'disk space is sufficient';
     if (this.#sample === undefined) return `${verdict}: the file system does not report free space`;
     const free = `${toMiB(this.#roomBytes)} MiB free (minimum ${toMiB(this.#freeBytesMin)} MiB)`;
-    return `${verdict}: ${free}, store map ${toPercent(this.#fill)} % full (maximum ${toPercent(this.#fillMax)} %)`;
+    // The estimate of recent writes is generous, and the file may outgrow the map.
+    const fill = `store map ${toPercent(Math.min(1, this.#fill))} % full (maximum ${toPercent(this.#fillMax)} %)`;
+    const log = this.#isMapLow ? ", including the log's second copy of recent writes" : '';
+    return `${verdict}: ${free}, ${fill}${log}`;
   }
 
   #lookIfDue(): void {

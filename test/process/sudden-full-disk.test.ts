@@ -133,6 +133,7 @@ void test(
     expectDone(await n1.cli(['account', 'remove', users[1]!, '--yes']), 'account remove');
     match(String((await n1.cli(['mailbox', 'purge-deleted', users[1]!, '--removed'])).stdout), /from 1 mailbox/);
     deepEqual(await problemsOf(n1), ['lowSpace', 'diskFull']);
+    match(String((await n1.cli(['status'])).stdout), /accepts only deletions\n.*enlarge the disk, or delete data\n/);
     match((await n1.cli(['rebuild'])).stderr, /rebuildNeedsReplicas/);
     restore();
     await until('mail is accepted again', async () => (await send(n1, ann)).startsWith('250'), waitMsMax, 100);

@@ -71,3 +71,12 @@ void test('a node that was removed is not heard, linked or not', () => {
   nodes.linked(nodeId('n3'));
   assert.equal(told(), 'n1');
 });
+
+void test('a node is single while no other is a member, whether that one is up or down', () => {
+  const { nodes, mapIs } = heard(['n2']);
+  assert.equal(nodes.isSingleNode, false);
+  mapIs(node('n1'), node('n2'));
+  assert.equal(nodes.isSingleNode, false);
+  mapIs(node('n1'), node('n2', 'removed'));
+  assert.equal(nodes.isSingleNode, true);
+});

@@ -135,6 +135,8 @@ void test('space guard: it describes itself in one line', () => {
     guard.describe(),
     'disk space is low: 120 MiB free (minimum 256 MiB), store map 1 % full (maximum 90 %)',
   );
+  guard.noteWrite(10_000 * MiB);
+  assert.match(guard.describe(), /store map 100 % full \(maximum 90 %\), including the log's second copy/);
 });
 
 void test('space guard: free pages keep a disk from being full only while the reserve is intact', () => {
