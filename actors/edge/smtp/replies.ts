@@ -130,9 +130,6 @@ export const sesAcceptedReply = (mailId: string): Reply => reply(250, '', `Ok ${
 /** Error codes of actors and of the core that have a better reply than the general one. */
 const repliesByErrorCode: ReadonlyMap<string, Reply> = new Map<string, Reply>([
   ['storageFull', replies.storageFull],
-  // Their texts name an actor, and advise the operator.
-  ['turnInterrupted', replies.internal],
-  ['turnDelayed', replies.internal],
   ['overQuota', replies.overQuota],
   ['noSuchMailbox', replies.unknownUser],
   // The client may split the mail, or try later with fewer; it must not give up on it.

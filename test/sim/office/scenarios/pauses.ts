@@ -128,7 +128,7 @@ export const pauses: Scenario<State> = {
     await office.pass(60_000);
     for (const key of keys) checkTurns(history, key, await ranAt(office, key), resumedMs);
 
-    await office.json(['dead-letters', 'retry', '--all']);
+    await office.json(['dead-letters', 'retry', '--all', '--cancelled']);
     // A bounce that the paused mailbox refused is offered again within an hour.
     await office.pass(2 * hourMs);
     const tokens = (await Promise.all(keys.map((key) => ranAt(office, key)))).flat().map(({ token }) => token);
