@@ -83,14 +83,14 @@ void test('metrics: a mail that is taken and a recipient that is refused; `statu
   deepEqual([accepted, refused, sessions], [1, 1, 1]);
   await client.quit();
 
-  await t.test('its mailbox actor shows only numbers, and internal kinds show no keys', async () => {
+  await t.test('its mailbox actor shows only numbers and addresses, and internal kinds show no keys', async () => {
     const { keys } = (await node.admin('actor-list', { kind: 'mailbox' })) as { keys: string[] };
     const shown = JSON.stringify(await node.admin('actor-show', { kind: 'mailbox', key: keys[0] }));
     const totals = '{"count":N,"bytes":N,"isComplete":true}';
     match(shown, /"rows":\{"count":[1-9]/);
     equal(
       shown.replaceAll(/:\d+/g, ':N'),
-      `{"kind":"mailbox","key":"${keys[0]}","shard":N,"rows":${totals},"timers":${totals}}`,
+      `{"kind":"mailbox","key":"${keys[0]}","shard":N,"rows":${totals},"timers":${totals},"addresses":["ann@example.org"]}`,
     );
 
     for (const kind of ['sign-in', 'login-failures', 'spool', 'cluster']) {

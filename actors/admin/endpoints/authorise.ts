@@ -40,9 +40,12 @@ export async function authorise(row: AdminRow, context: AdminContext, args: unkn
   return { access, parsed, domains };
 }
 
+export const hasPermission = (context: Requester, permission: Permission): boolean =>
+  context.caller.kind === 'local' || isGranted(context, permission);
+
 /** @param result a sentence about what the request would do @throws {OperationError} `notAllowed` */
 export function requireForResult(context: Requester, permission: Permission, result: string): void {
-  if (context.caller.kind === 'local' || isGranted(context, permission)) return;
+  if (hasPermission(context, permission)) return;
   throw refused('notAllowed', {
     problem: `Nothing was changed, because this result requires the permission ${permission}: ${result}`,
     fix: 'ask an operator who has that permission.',

@@ -18,6 +18,7 @@ import { describeChange } from '../../../people/change/intent.ts';
 import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { clusterWide } from '../../endpoints/access.ts';
 import { type AdminContext, adminRow } from '../../endpoints/admin-context.ts';
+import { hasPermission } from '../../endpoints/authorise.ts';
 
 /** Their keys are ids, addresses and domains that other commands show too. Other keys can be hashes of logins or messages. */
 const shownKinds: readonly string[] = ['account', 'address', 'delivery-domain', 'group', 'local-domain', 'mailbox'];
@@ -63,7 +64,8 @@ const actorShow = adminRow({
     const key = await keyOf(context, actor);
     const shard = await shardToShow(core, kind, key, showsKeys);
     const { rows, timers } = (await core.inspect('actorSize', { shard, kind, key })) as ActorSize;
-    const addresses = kind === 'mailbox' ? await addressesOf(context, key) : [];
+    const addresses =
+      kind === 'mailbox' && hasPermission(context, 'account.read') ? await addressesOf(context, key) : [];
     return { kind, key, shard, rows, timers, ...(addresses.length > 0 && { addresses }) };
   },
 });
