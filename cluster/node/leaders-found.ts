@@ -43,7 +43,7 @@ const cutOffText =
 /**
  * Tells why this node is of no use once it has lacked the leaders of most shards for some seconds, and null when that ends. A node
  * that lacks only some stays in use, because those shards may have no quorum anywhere.
- * Not before it has been of use at all: where all nodes are down, whoever starts them one after another waits for each to be ready.
+ * It reports nothing before the node has served once, because a rolling start of a stopped cluster waits for each node to be ready.
  * @returns what ends it
  */
 export function watchCutOff(cluster: LeaderView, clock: Clock, tell: (why: string | null) => void): () => void {

@@ -30,7 +30,7 @@ export const linksOf = (peers: ClusterReport['peers']): NodeLinks => ({
 
 export class Connectivity {
   readonly #views = new Map<NodeId, View>();
-  /** For each node that is up: the nodes on the way to it, without this node, and ending with that one. */
+  /** For each node that is up: the route to it, which omits this node and ends with that one. */
   readonly routes = new Map<NodeId, readonly NodeId[]>();
 
   constructor({ self, peers, map, surveys = [] }: Sources) {
