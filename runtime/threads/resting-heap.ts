@@ -7,6 +7,9 @@
  *
  * V8 collects only when the program allocates, so a thread that becomes idle would keep the garbage of its last load indefinitely.
  *
+ * A collection at rest also discards most optimised code, and the next burst pays a second of CPU or more for it. So a thread whose load
+ * has come back soon after one waits a minute before the next.
+ *
  * A heap is collected again only after it has grown by a quarter, and the core's never when it is so large that other nodes would notice
  * the pause (about 0.7 ms per megabyte in use). The launcher sets `--expose-gc` for this, and turns off V8's own memory reducer.
  */
@@ -53,8 +56,10 @@ export interface RestingHeapOptions {
 const checkMs = 1_000;
 /** A shorter rest would often slow down the next burst, which has to grow the heap and optimise its code again. */
 const restChecks = 15;
+/** The rest that a thread needs while its load comes in bursts. */
+const burstyRestChecks = 60;
 /** A thread that has used more has optimised code to lose. */
-const earlyCpuMsMax = 1_000;
+const coldCpuMsMax = 1_000;
 /** Other threads free memory while the core works. */
 const checksPerTrim = 60;
 /** Bounds the CPU time of the collections under load. */
@@ -95,6 +100,11 @@ export class RestingHeap {
   #trimmedBytes = -Infinity;
   /** The committed size after the last collection. */
   #needed = 0;
+  /** The check and the CPU time of the last collection, and whether the thread had optimised code then. */
+  #collected = { check: 0, cpuMs: 0, wasWarm: false };
+  #isBursty = false;
+  /** For how many checks in a row the thread has been resting. */
+  #restingChecks = 0;
 
   constructor(clock: Clock, options: RestingHeapOptions = {}) {
     const { heap = ownHeap, workingBytesMax = Number.POSITIVE_INFINITY, isCore = false } = options;
@@ -125,19 +135,27 @@ export class RestingHeap {
     const isResting = isIdle && this.#shares.reduce((sum, each) => sum + each) / restChecks < shareMax;
     if (this.#isCore) this.#trimIfDue(isResting);
 
-    this.#isEarly &&= this.#heap.cpuMs() < earlyCpuMsMax;
+    const { check, cpuMs, wasWarm } = this.#collected;
+    const isWarm = this.#heap.cpuMs() - cpuMs >= coldCpuMsMax;
+    this.#isBursty ||= wasWarm && isWarm && this.#checks - check <= burstyRestChecks - restChecks;
+    this.#restingChecks = isResting ? this.#restingChecks + 1 : 0;
+    const hasRested = this.#restingChecks > (this.#isBursty ? burstyRestChecks - restChecks : 0);
+
+    this.#isEarly &&= !isWarm;
     const followsLoading = isIdle && (this.#isEarly || this.#codeLoads !== codeLoads);
     if (isIdle) this.#codeLoads = codeLoads;
-    const mayPause = isResting || followsLoading;
+    const mayPause = hasRested || (followsLoading && !this.#isBursty);
     const used = this.#heap.used();
     const isOverLimit = used > this.#workingBytesMax && this.#checks % checksPerWorkingCollection === 0;
     const isDue = used > usedBytesMax ? mayPause && !this.#isCore : mayPause || isOverLimit;
     const gainMin = followsLoading ? loadingGainBytesMin : Math.max(0.25 * this.#needed, gainBytesMin);
-    if (isDue && this.#heap.committed() >= this.#needed + gainMin) this.#collect();
+    if (isDue && this.#heap.committed() >= this.#needed + gainMin) this.#collect(isWarm);
   }
 
-  #collect(): void {
+  #collect(wasWarm: boolean): void {
     this.#heap.collect();
+    this.#collected = { check: this.#checks, cpuMs: this.#heap.cpuMs(), wasWarm };
+    this.#isBursty = false;
     this.#needed = this.#heap.committed();
     this.#isEarly = false;
     this.#trimmedBytes = -Infinity;

@@ -72,6 +72,24 @@ void test('a heap is collected once its thread has rested for 15 seconds', () =>
   assert.equal(is.collections, 1);
 });
 
+void test('a thread whose load returns soon after a collection keeps its code until it has rested for a minute', () => {
+  const { is, pass } = world();
+  for (let burst = 0; burst < 5; burst++) {
+    pass(10, 6);
+    pass(30, 0);
+  }
+  assert.equal(is.collections, 1);
+  pass(29, 0);
+  assert.equal(is.collections, 1);
+  pass(1, 0);
+  assert.equal(is.collections, 2);
+
+  pass(60, 0);
+  pass(10, 6);
+  pass(15, 0);
+  assert.equal(is.collections, 3, 'a burst after a long pause is followed by the usual rest');
+});
+
 void test('a short periodic task does not prevent a rest', () => {
   const { clock, is } = world();
   for (let second = 0; second < 15; second++) {
