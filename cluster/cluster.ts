@@ -78,6 +78,7 @@ export class Cluster implements CoreCluster {
   readonly mayTier = (): boolean => isOn(this.membership.map, feature.objectStorage);
   readonly mayIndex = (): boolean => isOn(this.membership.map, '0.3.0');
   readonly mayConvertStore = (): boolean => isOn(this.membership.map, feature.storeFrames);
+  readonly mayCompressBodies = (): boolean => isOn(this.membership.map, '0.4.0');
   readonly needsFullNode = (shard: ShardId): boolean => this.#fullReplicas.needsFullNode(shard);
   readonly isSingleNode = (): boolean => this.#knownPeers.isSingleNode;
   readonly peerClockOffsets = (): readonly number[] => this.liveness.clockOffsets();

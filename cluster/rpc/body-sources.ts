@@ -4,6 +4,7 @@
  * Leaves to others: sending (`body-sender.ts`).
  */
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';
+import { originalBytes } from '../../runtime/store/compression/compressed-body.ts';
 import type { BodySource } from './body-sender.ts';
 import { inlineBytesMax, type SentBodies, splitBodies } from './wire-bodies.ts';
 
@@ -26,7 +27,7 @@ export function bodiesInMemory(bodies: readonly BodyAttachment[]): OutgoingBodie
   if (bodies.length === 0) return noBodies;
   const sent = splitBodies(bodies);
   const sources = sent.staged.map(({ hash, sizeBytes }): BodySource => {
-    const { bytes } = bodies.find((body) => body.hash === hash)!;
+    const bytes = originalBytes(bodies.find((body) => body.hash === hash)!);
     return { hash, sizeBytes, read: (offset, length) => bytes.subarray(offset, offset + length) };
   });
   return { sent, sources };

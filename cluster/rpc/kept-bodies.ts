@@ -13,7 +13,7 @@ export const mayKeep = (bodies: readonly BodyAttachment[]): boolean =>
 
 /** Returns the bodies for another use on this node. A replica may hold their buffers, so nothing may free them any more. */
 export const asShared = (bodies: readonly BodyAttachment[]): BodyAttachment[] =>
-  bodies.map(({ hash, bytes, checksum = null }) => ({ hash, bytes, checksum }));
+  bodies.map(({ hash, bytes, checksum = null, isCompressed = false }) => ({ hash, bytes, checksum, isCompressed }));
 
 export class KeptBodies {
   readonly #kept = new Map<string, { readonly body: BodyAttachment; calls: number }>();

@@ -10,7 +10,7 @@ import type { Outcome, Settle } from '../../runtime/actor/request.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
-import { verifyBody } from '../../runtime/store/body-hash.ts';
+import { verifiedChecksum } from '../../runtime/store/compression/compressed-body.ts';
 import { bodyBroken } from './codes.ts';
 import { type PeerCalls, type ReceivedCall, refusal } from './peer-calls.ts';
 import type { LeaderLocator } from './leader-locator.ts';
@@ -52,10 +52,11 @@ export class RpcServer {
     const { onTo, request: sent, staged, keepsBodies } = decodeAsk(fields);
     const keptBy = keepsBodies ? from : null;
     // Bodies are stored and served by hash, so wrong bytes from a faulty peer would reach every later reader.
-    const inline = sent.bodies.map(({ hash, bytes, checksum }) => ({
-      hash,
-      bytes,
-      checksum: verifyBody(hash, bytes, checksum),
+    const inline = sent.bodies.map((body) => ({
+      hash: body.hash,
+      bytes: body.bytes,
+      checksum: verifiedChecksum(body),
+      isCompressed: body.isCompressed === true,
       keptBy,
     }));
     if (inline.some(({ checksum }) => checksum === null)) return reply(refusal(bodyBroken()));

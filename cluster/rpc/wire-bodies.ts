@@ -1,9 +1,10 @@
 /**
- * Bodies on the wire: small ones inside the frame that references them, large ones in separate chunks.
+ * Bodies on the wire: small ones inside the frame that references them, large ones in separate chunks, which are never compressed.
  *
  * Leaves to others: verifying hashes (`body-assembler.ts` for chunks, the receiver of the frame for inline bodies).
  */
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';
+import { originalSize } from '../../runtime/store/compression/compressed-body.ts';
 import { FrameFields } from './frame-fields.ts';
 
 /** A body whose pieces come beside the frame. */
@@ -39,7 +40,7 @@ export function splitBodies(bodies: readonly BodyAttachment[]): SentBodies {
     const { hash, bytes } = body;
     if (seen.has(hash)) continue;
     seen.add(hash);
-    if (bytes.byteLength > left) staged.push({ hash, sizeBytes: bytes.byteLength });
+    if (bytes.byteLength > left) staged.push({ hash, sizeBytes: originalSize(body) });
     else {
       inline.push(body);
       left -= bytes.byteLength;
@@ -52,9 +53,10 @@ export function wireBodies({ inline, staged }: SentBodies): unknown {
   if (inline.length === 0 && staged.length === 0) return null;
   // Older releases ignore the checksum, and compute the hash.
   return [
-    ...inline.map(({ hash, bytes, checksum }) =>
-      typeof checksum === 'number' ? [hash, bytes, checksum] : [hash, bytes],
-    ),
+    ...inline.map(({ hash, bytes, checksum, isCompressed }) => {
+      if (isCompressed === true) return [hash, bytes, checksum, true];
+      return typeof checksum === 'number' ? [hash, bytes, checksum] : [hash, bytes];
+    }),
     ...staged.map(({ hash, sizeBytes }) => [hash, sizeBytes]),
   ];
 }
@@ -70,9 +72,13 @@ export function decodeBodies(fields: FrameFields): SentBodies {
     const hash = body.hash();
     const is = body.next();
     const checksum = body.next();
-    if (is instanceof Uint8Array)
-      inline.push(typeof checksum === 'number' ? { hash, bytes: is, checksum } : { hash, bytes: is });
-    else staged.push({ hash, sizeBytes: new FrameFields([is]).count('size', bodyBytesMax) });
+    if (!(is instanceof Uint8Array))
+      staged.push({ hash, sizeBytes: new FrameFields([is]).count('size', bodyBytesMax) });
+    else if (typeof checksum !== 'number') inline.push({ hash, bytes: is });
+    else
+      inline.push(
+        body.next() === true ? { hash, bytes: is, checksum, isCompressed: true } : { hash, bytes: is, checksum },
+      );
   }
   return { inline, staged };
 }

@@ -90,7 +90,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard }: Opened
     durability: cluster.durability,
     reports: engineReports(events),
   });
-  const core = { directory: { header: { shardCount } }, store, engine, log, guard, time } as unknown as Core;
+  const core = { directory: { header: { shardCount } }, store, engine, log, cluster, guard, time } as unknown as Core;
   const {
     topics = new Map(),
     inspections = new Map(),

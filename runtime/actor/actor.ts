@@ -241,6 +241,8 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
 export interface BodyAttachment {
   readonly hash: string;
   readonly bytes: Uint8Array;
+  /** True if `bytes` and `checksum` are those of `compressBody`. Only the core thread sees such a body. */
+  readonly isCompressed?: boolean;
   /** True if the engine owns the buffer and may detach it after writing it. */
   readonly isOwn?: boolean;
   /** From `hashBody` or `verifyBody`. With it, other nodes need not compute the hash. */

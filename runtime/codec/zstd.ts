@@ -49,12 +49,13 @@ export function keepsZstdContext(): boolean {
   return keptContext(() => createZstdCompress())(new Uint8Array(1), new Uint8Array(128)) > 0;
 }
 
-/** Each result is a view of a buffer that is slightly larger than the content. */
-export function zstdCompressor(options: ZstdOptions): (content: Uint8Array) => Buffer {
+/** Each result is a view of a buffer that is slightly larger than the content. It may be the start of `scratch`, if that is given. */
+export function zstdCompressor(options: ZstdOptions): (content: Uint8Array, scratch?: Buffer) => Buffer {
   const convert = keptContext(() => createZstdCompress(options));
-  return (content) => {
+  return (content, scratch) => {
     // More than ZSTD_COMPRESSBOUND, so the frame always ends within the call.
-    const frame = Buffer.allocUnsafe(content.length + (content.length >> 8) + 128);
+    const boundBytes = content.length + (content.length >> 8) + 128;
+    const frame = scratch !== undefined && scratch.length >= boundBytes ? scratch : Buffer.allocUnsafe(boundBytes);
     const length = convert(content, frame);
     return length > 0 ? frame.subarray(0, length) : zstdCompressSync(content, options);
   };

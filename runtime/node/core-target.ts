@@ -35,6 +35,8 @@ export interface CoreTargetOptions {
   readonly inspections: ReadonlyMap<string, Inspection>;
   readonly counts: NodeCounts<RuntimeMetrics>;
   readonly unknownMetric: (name: string) => void;
+  /** The value of `store.compression`. Default: true. */
+  readonly compresses?: boolean;
 }
 
 export function coreTarget(options: CoreTargetOptions): CoreTarget {
@@ -56,6 +58,7 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
   ]);
   return {
     shardCount: core.directory.header.shardCount,
+    takesCompressed: () => options.compresses !== false && (core.cluster.mayCompressBodies?.() ?? true),
     ask: (request, settle) => core.engine.ask(request, counted(settle)),
     query: (request, settle) => core.engine.query(request, counted(settle)),
     readBody: (hash, range, client = '') => readStoredOrTiered(core, { hash, range, client }, options.clock),

@@ -61,6 +61,8 @@ export interface CoreCluster {
   mayIndex?(): boolean;
   /** True once all nodes can open a store with frames, so that none of them is downgraded any more. */
   mayConvertStore?(): boolean;
+  /** True once all nodes understand compressed bodies. */
+  mayCompressBodies?(): boolean;
   /** True if the shard can commit only with a node whose disk is full. */
   needsFullNode?(shard: ShardId): boolean;
   /** True if the cluster has no other member. */

@@ -274,6 +274,7 @@ export class Node {
     const readings = this.#o.readings?.(core, this.#counts);
     this.#readings = readings;
     const local = coreTarget({
+      compresses: config.store.compression,
       core,
       clock,
       topics: new Map([['storageLow', space.topic], ['closed', this.#closedTopic], ...(topics?.(core) ?? [])]),

@@ -27,6 +27,7 @@ import {
   lastBodyNumber,
   referenceKey,
 } from './body-rows.ts';
+import { compressedBodyOps } from './compression/compressed-body.ts';
 import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from './keys.ts';
 import type { ReadableStore } from './layered-store.ts';
 import type { StoreOp } from './store.ts';
@@ -108,12 +109,13 @@ export class BodyTracker {
    * Stores a body unless it exists. This does not protect it from deletion: hold it, or reference it from an entry, in the
    * same batch.
    * @param hash the hash of `bytes`, which the caller has verified
+   * @param isCompressed true if `bytes` is the result of `compressBody`, which needs a store that `takesCompressed`
    */
-  attach(hash: string, bytes: Uint8Array): StoreOp[] {
+  attach(hash: string, bytes: Uint8Array, isCompressed = false): StoreOp[] {
     if (this.has(hash)) return [];
     this.#touch(hash, true);
     this.#unheld.add(hash);
-    return bodyOps(hash, ++this.#lastNumber, bytes);
+    return (isCompressed ? compressedBodyOps : bodyOps)(hash, ++this.#lastNumber, bytes);
   }
 
   /** Reserves a number for a body that arrives in pieces before anything references it. The pieces are written separately. */

@@ -12,7 +12,8 @@ export function bodyChecksum(hash: string, bytes: Uint8Array): number {
   return coveringHash(crc32(bytes), hash);
 }
 
-const coveringHash = (sum: number, hash: string): number => (sum ^ crc32(Buffer.from(hash))) >>> 0;
+/** Returns the `bodyChecksum` of bytes whose CRC-32 is `sum`. */
+export const coveringHash = (sum: number, hash: string): number => (sum ^ crc32(Buffer.from(hash))) >>> 0;
 
 /** Returns the `bodyHash` and the `bodyChecksum`. */
 export function hashBody(bytes: Uint8Array): { readonly hash: string; readonly checksum: number } {

@@ -46,9 +46,11 @@ export const restoreMarkerName = 'restore-unfinished';
 export const swapOrderName = 'fork-unfinished';
 /**
  * The version of the overall layout; rows have their own versions. Format 2 added the journal. In format 3, values may be
- * compressed or encrypted frames. A new store has this format, and an existing one gets it through `raiseFormat`.
+ * compressed or encrypted frames. In format 4, the journal may hold compressed body chunks. A new store has this format, and an
+ * existing one gets it through `raiseFormat`.
  */
-export const dataFormatVersion = 3;
+export const dataFormatVersion = 4;
+export const framedFormatVersion = 3;
 /** The format that an existing store keeps until all nodes support frames, so that its node can still be downgraded. */
 export const unframedFormatVersion = 2;
 /** The oldest format that can be opened. */
@@ -148,10 +150,10 @@ export class DataDirectory {
     writeHeader(this.path, this.#header);
   }
 
-  /** Makes older versions refuse this directory. Call it before the first frame is written. */
-  raiseFormat(): void {
-    if (this.#header.formatVersion === dataFormatVersion) return;
-    const raised = { ...this.#header, formatVersion: dataFormatVersion };
+  /** Makes older versions refuse this directory. Call it before the first write that needs this format. */
+  raiseFormat(formatVersion: number): void {
+    if (this.#header.formatVersion >= formatVersion) return;
+    const raised = { ...this.#header, formatVersion };
     writeHeader(this.path, raised);
     this.#header = raised;
   }

@@ -5,6 +5,8 @@
  *     record:  magic 4 | crc32 of the rest 4 | journal id 8 | sequence 8 | payload bytes 4 | ops 4 | payload | zeros to 512
  *     op:      key bytes 2 | value bytes + 1, or 0 for a deletion 4 | key | value
  *
+ * From data format 4, the high 4 bits of the key's length hold the op's `codec` + 1, or 0 if it has none.
+ *
  * An encrypted record has another magic number, and its payload is one frame (`sealing/frame.ts`) around all ops, bound to the
  * journal ID, the sequence number and the op count.
  *
@@ -29,6 +31,7 @@ const acknowledgedBytes = 24;
 const headerBytes = 32;
 const summedFrom = 8;
 const opHeaderBytes = 6;
+const keyLengthBits = 12;
 /** Smaller values cost less to copy than to write separately. */
 const outlinedValueBytesMin = 16 * 1024;
 const wordBits = 2 ** 32;
@@ -108,8 +111,8 @@ function layOut(
 ): StoreOp[] {
   const kept: StoreOp[] = [];
   let at = headerBytes;
-  for (const { key, value } of ops) {
-    target.writeUInt16LE(key.length, at);
+  for (const { key, value, codec } of ops) {
+    target.writeUInt16LE(key.length | (((codec ?? -1) + 1) << keyLengthBits), at);
     target.writeUInt32LE(value === null ? 0 : value.byteLength + 1, at + 2);
     at += opHeaderBytes;
     at += target.write(key, at, 'latin1');
@@ -118,7 +121,8 @@ function layOut(
       continue;
     }
     place(value, at);
-    kept.push({ key, value: target.subarray(at, at + value.byteLength) });
+    const placed = target.subarray(at, at + value.byteLength);
+    kept.push(codec === undefined ? { key, value: placed } : { key, value: placed, codec });
     at += value.byteLength;
   }
   target.writeUInt32LE(magic, 0);
@@ -222,11 +226,14 @@ function decodeOps(source: Buffer, count: number): StoreOp[] {
   const ops: StoreOp[] = [];
   let at = 0;
   for (let i = 0; i < count; i++) {
-    const keyEnd = at + opHeaderBytes + source.readUInt16LE(at);
+    const keyField = source.readUInt16LE(at);
+    const codec = (keyField >> keyLengthBits) - 1;
+    const keyEnd = at + opHeaderBytes + (keyField % (1 << keyLengthBits));
     const marked = source.readUInt32LE(at + 2);
     const key = source.toString('latin1', at + opHeaderBytes, keyEnd) as RowKey;
     at = marked === 0 ? keyEnd : keyEnd + marked - 1;
-    ops.push({ key, value: marked === 0 ? null : source.subarray(keyEnd, at) });
+    const value = marked === 0 ? null : source.subarray(keyEnd, at);
+    ops.push(codec < 0 ? { key, value } : { key, value, codec });
   }
   return ops;
 }

@@ -64,6 +64,8 @@ export interface JournaledStoreOptions {
   readonly fatal: (error: unknown) => void;
   /** Encrypts new records while `keyId` returns a data key. Once it has, it never returns `clearKeyId` again. */
   readonly sealing?: { readonly keys: DataKeys; readonly keyId: () => number };
+  /** See `Store.takesCompressed`. The tree must then store the `codec` of an op, also after a restart. */
+  readonly takesCompressed?: () => boolean;
   readonly checkpointBytes?: number;
   readonly transactionRows?: number;
   /**
@@ -263,6 +265,10 @@ export class JournaledStore implements Store {
     this.#lastWrite = new Promise((resolve, reject) => this.#waiting.push({ ops, resolve, reject }));
     this.#commit();
     return this.#lastWrite;
+  }
+
+  takesCompressed(): boolean {
+    return this.#o.takesCompressed?.() ?? false;
   }
 
   /** Writes directly to the tree. The log already has these rows, so journaling them would store them twice. */

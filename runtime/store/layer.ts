@@ -1,6 +1,8 @@
 /** Sorted rows in memory that are committed in the log but not yet in the tree. Deletions are stored as rows too. */
+import { chunkCodec, decompressChunk } from './compression/chunk-codec.ts';
 import { absent, KeyTable } from './key-table.ts';
 import type { RowKey } from './keys.ts';
+import { damagedValue } from './sealing/frame.ts';
 import { SortedRuns } from './sorted-runs.ts';
 import type { StoreOp } from './store.ts';
 import { ValueTable } from './value-table.ts';
@@ -14,6 +16,8 @@ export interface LayerRow {
 export class Layer {
   readonly #keys: KeyTable;
   readonly #values = new ValueTable();
+  /** The `codec` of each value that has one, by key number. */
+  readonly #codecs = new Map<number, number>();
   /** By the first byte of their keys, which is the keyspace's letter: a read of one leaves the others as they came. */
   readonly #keyspaces = new Map<number, SortedRuns>();
 
@@ -29,7 +33,7 @@ export class Layer {
   /** undefined: this layer says nothing of the key. */
   get(key: RowKey): Uint8Array | null | undefined {
     const number = this.#find(key);
-    return number === absent ? undefined : this.#values.get(number);
+    return number === absent ? undefined : this.#original(number);
   }
 
   /** undefined as above. */
@@ -39,10 +43,12 @@ export class Layer {
   }
 
   apply(ops: readonly StoreOp[]): void {
-    for (const { key, value } of ops) {
+    for (const { key, value, codec } of ops) {
       const { size } = this.#keys;
       const number = this.#keys.add(key);
       this.#values.set(number, value);
+      if (codec !== undefined) this.#codecs.set(number, codec);
+      else if (number !== size && this.#codecs.size > 0) this.#codecs.delete(number);
       if (number === size) this.#keyspaceOf(key.charCodeAt(0)).add(number);
     }
   }
@@ -50,7 +56,7 @@ export class Layer {
   /** Up to `limit` rows from `start` (inclusive) to `end` (exclusive), from the lower or from the upper end. */
   range(start: RowKey, end: RowKey, limit: number, reverse: boolean): LayerRow[] {
     const numbers = this.#between(start, end, limit, reverse);
-    return numbers.map((number) => ({ key: this.#keys.keyOf(number), value: this.#values.get(number) }));
+    return numbers.map((number) => ({ key: this.#keys.keyOf(number), value: this.#original(number) }));
   }
 
   /** Whether it says anything of keys from `start` (inclusive) to `end` (exclusive). */
@@ -59,16 +65,26 @@ export class Layer {
   }
 
   /** Up to `limit` rows from `start` on, whose values are good until the layer changes. */
-  lend(start: RowKey, limit: number): LayerRow[] {
-    const numbers = this.#between(start, null, limit, false);
-    return numbers.map((number) => ({ key: this.#keys.keyOf(number), value: this.#values.lend(number) }));
+  lend(start: RowKey, limit: number): StoreOp[] {
+    return this.#between(start, null, limit, false).map((number) => {
+      const key = this.#keys.keyOf(number);
+      const value = this.#values.lend(number);
+      const codec = this.#codecs.size === 0 ? undefined : this.#codecs.get(number);
+      return codec === undefined ? { key, value } : { key, value, codec };
+    });
   }
 
   /** Forgets all rows, and keeps their memory for the next. */
   clear(): void {
     this.#keys.clear();
     this.#values.clear();
+    this.#codecs.clear();
     this.#keyspaces.clear();
+  }
+
+  #original(number: number): Uint8Array | null {
+    if (this.#codecs.size === 0 || this.#codecs.get(number) !== chunkCodec) return this.#values.get(number);
+    return decompressChunk(this.#values.lend(number)!) ?? damagedValue;
   }
 
   /** Hashing a key costs more than the rest of a lookup, and the journal's layers have none of the keyspaces that actors read. */

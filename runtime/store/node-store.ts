@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
-import type { DataDirectory } from './data-directory.ts';
+import { type DataDirectory, dataFormatVersion } from './data-directory.ts';
 import { fileSpace } from './file-system.ts';
 import { type JournaledStore, openJournaledStore } from './journaled-store.ts';
 import { type LmdbStore, openLmdbStore } from './lmdb-store.ts';
@@ -46,6 +46,7 @@ export async function openNodeStore(directory: DataDirectory, options: NodeStore
       tree: framed,
       isTight: () => reserving.isTight,
       sealing: { keys: ring, keyId: () => framed.state.keyId },
+      takesCompressed: () => compresses !== false && framed.state.isFramed && reachesLatestFormat(directory),
       path: directory.journalPath,
       clock,
       random,
@@ -55,5 +56,16 @@ export async function openNodeStore(directory: DataDirectory, options: NodeStore
   } catch (error) {
     await reserving.close();
     throw error;
+  }
+}
+
+/** A compressed body proves that all nodes run a version with this format, so none of them can be downgraded any more. */
+function reachesLatestFormat(directory: DataDirectory): boolean {
+  try {
+    directory.raiseFormat(dataFormatVersion);
+    return true;
+  } catch {
+    // The disk may be full. The body is then written as in the earlier format, and the next one tries again.
+    return false;
   }
 }

@@ -15,6 +15,11 @@ export interface StoreOp {
   readonly key: RowKey;
   /** `null` deletes the row if it exists. The bytes must not change until `write` settles. */
   readonly value: Uint8Array | null;
+  /**
+   * Set on a body chunk that already has its stored form, with 0 if compression does not pay. Reads return the original bytes. Only
+   * for the `write` of a store that `takesCompressed`.
+   */
+  readonly codec?: number;
 }
 
 export interface RangeOptions {
@@ -95,6 +100,8 @@ export interface Store {
    */
   warm(reads: readonly StoreRead[], done: () => void, client?: string): void;
   write(ops: readonly StoreOp[]): Promise<void>;
+  /** True if the next `write` may have ops with a `codec`. Call it only if there is a compressed body to write. */
+  takesCompressed?(): boolean;
   /**
    * Like `write`, but not ordered with it: a power loss may keep either batch without the other. Use it for rows that can be
    * rebuilt from what `write` made durable. A key must always be written by the same one of the two methods.

@@ -25,9 +25,10 @@ import type { Copies, Outcome, Settle } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';
 import { type ErrorData, errorData, OperationError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
+import { freeBytes } from '../base/memory.ts';
 import { notSendable, workerLost } from './codes.ts';
 import { PendingCalls } from './pending-calls.ts';
-import { transferable } from './sendable.ts';
+import { isMovable, transferable } from './sendable.ts';
 
 type Moved = ArrayBuffer | MessagePort;
 
@@ -70,6 +71,7 @@ export class BatchPort {
   readonly #pending: PendingCalls;
   #batch: Item[] = [];
   #transfer = new Set<Moved>();
+  readonly #discarded: Uint8Array[] = [];
   /** Calls of the other thread that are not answered yet. */
   #serving = 0;
   #isFlushDue = false;
@@ -117,6 +119,11 @@ export class BatchPort {
     const own = transferable(bytes);
     this.#transfer.add(own.buffer);
     return own;
+  }
+
+  /** Frees bytes at the moment at which `giveAway` would have moved them. */
+  discard(bytes: Uint8Array): void {
+    if (!this.#isClosed && isMovable(bytes)) this.#discarded.push(bytes);
   }
 
   /** Like `giveAway`, for the end of another channel. */
@@ -173,6 +180,7 @@ export class BatchPort {
       // isolate it.
       for (const item of batch) this.#sendAlone(item, transfer);
     }
+    if (this.#discarded.length > 0) for (const bytes of this.#discarded.splice(0)) freeBytes(bytes);
   }
 
   #sendAlone(item: Item, transfer: readonly Moved[]): void {

@@ -1,7 +1,7 @@
 /**
  * A worker's client for the core: `CoreApi` over a batch port. It assigns command IDs and enforces deadlines.
  *
- * The bodies of an `ask` are transferred to the core's thread, so the caller must not use their buffers afterwards.
+ * The bodies of an `ask` are transferred to the core's thread, or compressed and freed, so the caller must not use their buffers afterwards.
  * `core-wire.ts` defines the items, and `core-server.ts` is the other end.
  */
 import type { ActorRef, AskOptions, BodyAttachment, Principal } from '../actor/actor.ts';
@@ -11,6 +11,7 @@ import type { ErrorData } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
 import { countPassingBytes } from '../base/memory.ts';
 import type { Random } from '../base/random.ts';
+import { compressBody } from '../store/compression/compressed-body.ts';
 import { BatchPort, type Item, type Port } from './batch-port.ts';
 import { batchedBytesMax, BodyBatches, readBodyRanges } from './body-batches.ts';
 import { CommandIds } from './command-ids.ts';
@@ -51,6 +52,7 @@ export class CoreClient implements CoreApi {
   readonly #port: BatchPort;
   readonly #ids: CommandIds;
   readonly #topics: Topics;
+  #compresses = false;
   readonly #batches = new BodyBatches({
     readOne: (hash, range, client) => this.#readOne(hash, range, client),
     readMany: async (batch) => {
@@ -169,21 +171,25 @@ export class CoreClient implements CoreApi {
   }
 
   #askItem({ ref, command, seq, principal, trace, bodies }: Command, leftMs: number): Item {
-    const keepsBodies = this.#o.retryDelayMs !== undefined;
-    const sent =
-      bodies.length === 0
-        ? null
-        : bodies.map(({ hash, bytes, checksum = null }) => [
-            hash,
-            this.#port.giveAway(keepsBodies ? new Uint8Array(bytes) : bytes),
-            checksum,
-          ]);
+    const sent = bodies.length === 0 ? null : bodies.map((body) => this.#bodyItem(body));
     const { settledBelow } = this.#ids;
     return [0, op.ask, ref.kind, ref.key, command, seq, settledBelow, principal, trace, leftMs, sent];
   }
 
+  #bodyItem(body: BodyAttachment): unknown[] {
+    const { hash, bytes, checksum = null } = body;
+    const keepsBodies = this.#o.retryDelayMs !== undefined;
+    const compressed = this.#compresses ? compressBody(body) : null;
+    if (compressed === null)
+      return [hash, this.#port.giveAway(keepsBodies ? new Uint8Array(bytes) : bytes), checksum, false];
+
+    if (!keepsBodies) this.#port.discard(bytes);
+    return [hash, this.#port.giveAway(compressed.bytes), compressed.checksum, true];
+  }
+
   #receive(item: Item): void {
     if (item[1] === op.published) this.#topics.publish(item[2] as string, item[3]);
+    else if (item[1] === op.compress) this.#compresses = true;
   }
 }
 

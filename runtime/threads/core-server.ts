@@ -51,6 +51,7 @@ export class CoreServer {
   readonly #port: BatchPort;
   readonly #subscriptions = new Map<string, () => void>();
   #caller = '';
+  #workerCompresses = false;
   #isClosed = false;
 
   constructor({ port, target, clock, peer, onBug }: CoreServerOptions) {
@@ -144,10 +145,16 @@ export class CoreServer {
   #ask(item: Item, settle: Settle): void {
     const [, , kind, key, command, seq, settledBelow, principal, trace, timeoutMs, sent] = item as [
       ...[number, number, string, string, Kinded, number, number, Principal, string, number],
-      [string, Uint8Array, number | null][] | null,
+      [string, Uint8Array, number | null, boolean][] | null,
     ];
     const bodies: readonly BodyAttachment[] =
-      sent === null ? [] : sent.map(([hash, bytes, checksum]) => ({ hash, bytes, checksum, isOwn: true }));
+      sent === null
+        ? []
+        : sent.map(([hash, bytes, checksum, isCompressed]) => ({ hash, bytes, checksum, isCompressed, isOwn: true }));
+    if (sent !== null && !this.#workerCompresses && this.#target.takesCompressed?.() === true) {
+      this.#workerCompresses = true;
+      this.#port.tell([0, op.compress]);
+    }
     this.#target.ask(
       { kind, key, command, id: { caller: this.#caller, seq }, settledBelow, principal, trace, bodies, timeoutMs },
       this.#settlePlain(settle),

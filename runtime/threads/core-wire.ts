@@ -2,7 +2,8 @@
  * The items that a worker and the core exchange. Both ends are always the same program, so nothing here has a version.
  *
  * worker -> core, calls:
- *   [id, ask, kind, key, command, seq, settledBelow, principal, trace, timeoutMs, bodies]   bodies: [hash, bytes, checksum][] or null
+ *   [id, ask, kind, key, command, seq, settledBelow, principal, trace, timeoutMs, bodies]
+ *       bodies: [hash, bytes, checksum, isCompressed][] or null
  *   [id, query, kind, key, query, principal]
  *   [id, readBody, hash, offset, length, isBackground]                      offset null: all of it
  *   [id, inspect, topic, argument]
@@ -11,6 +12,7 @@
  *   [0, subscribe, topic] · [0, unsubscribe, topic] · [0, count, metric, labels, by]
  * core -> worker, told:
  *   [0, published, topic, value]
+ *   [0, compress]                                                           send small bodies compressed from now on
  */
 export const op = {
   ask: 1,
@@ -22,4 +24,5 @@ export const op = {
   unsubscribe: 7,
   count: 8,
   published: 9,
+  compress: 10,
 } as const;

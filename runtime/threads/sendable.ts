@@ -65,7 +65,10 @@ function ownsItsBuffer(bytes: Uint8Array): boolean {
  * Buffers of native add-ons and the pool are marked as not transferable.
  */
 export function transferable(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+  return isMovable(bytes) ? bytes : new Uint8Array(bytes);
+}
+
+export function isMovable(bytes: Uint8Array): bytes is Uint8Array<ArrayBuffer> {
   const { buffer } = bytes;
-  const isMovable = buffer instanceof ArrayBuffer && ownsItsBuffer(bytes) && !isMarkedAsUntransferable(buffer);
-  return isMovable ? (bytes as Uint8Array<ArrayBuffer>) : new Uint8Array(bytes);
+  return buffer instanceof ArrayBuffer && ownsItsBuffer(bytes) && !isMarkedAsUntransferable(buffer);
 }

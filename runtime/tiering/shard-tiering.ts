@@ -9,6 +9,7 @@ import { allReferences, type HashPrefixes } from '../actor/cut/reference-index.t
 import type { BodyHold, ShardLog, WriteSet } from '../actor/log.ts';
 import type { ShardState } from '../actor/shard-state.ts';
 import type { LogIndex } from '../base/ids.ts';
+import { originalSize } from '../store/compression/compressed-body.ts';
 import { readableSize } from '../store/bodies.ts';
 import { isCoveredKind, locationKey } from '../store/body-locations.ts';
 import { type KeyPart, tieringKind } from '../store/keys.ts';
@@ -157,7 +158,8 @@ export class ShardTiering {
     }
     const policy = held && isTieredKind(owner[1]) ? change.policy : undefined;
     if (policy === undefined) return hold;
-    const sizeBytes = bodies.find((body) => body.hash === hash)?.bytes.byteLength ?? readableSize(this.#o.store, hash);
+    const brought = bodies.find((body) => body.hash === hash);
+    const sizeBytes = brought === undefined ? readableSize(this.#o.store, hash) : originalSize(brought);
     // The size is 0 while the entry of another shard is still bringing the body. The planner checks it again.
     if (sizeBytes === 0 || sizeBytes >= policy.minBytes) change.put(['queue', change.nowMs, hash]);
     return hold;

@@ -7,7 +7,7 @@ import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { until } from '../../drill/harness/wait.ts';
 import type { StoreStatus } from '../../runtime/store/conversion/store-status.ts';
-import { dataFormatVersion } from '../../runtime/store/data-directory.ts';
+import { readDataHeader } from '../../runtime/store/data-directory.ts';
 import { currentProgram, type Release, releasedProgram } from './releases.ts';
 
 const waitMsMax = 120_000;
@@ -74,7 +74,8 @@ export async function assertReleaseRefuses(node: ClusterNode, release: Release):
   await node.spawn();
   await until('the release ends', () => node.life.exit !== undefined, waitMsMax);
   assert.notEqual(node.life.exit?.code, 0);
-  if (release.dataFormat === dataFormatVersion) return assert.match(node.life.lastWords, /featureMissing/);
-  assert.match(node.life.lastWords, new RegExp(`newer .*format ${dataFormatVersion}`));
+  const { formatVersion } = readDataHeader(node.dir);
+  if (release.dataFormat === formatVersion) return assert.match(node.life.lastWords, /featureMissing/);
+  assert.match(node.life.lastWords, new RegExp(`newer .*format ${formatVersion}`));
   assert.ok(filesOf(node).get('store.lmdb')!.equals(before), 'the release leaves the store as it is');
 }

@@ -16,6 +16,7 @@ import {
   readBody,
 } from '../../../runtime/store/body-rows.ts';
 import type { RowKey } from '../../../runtime/store/keys.ts';
+import { originalBytes } from '../../../runtime/store/compression/compressed-body.ts';
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { BulkScheduler } from '../snapshot/bulk-scheduler.ts';
 import { requestBytesMax } from '../snapshot/snapshot-throttle.ts';
@@ -155,7 +156,7 @@ function broughtBody(groups: readonly HostedGroup[], hash: string): Uint8Array |
     if (group.applied.index >= group.last) continue;
     for (const { payload } of group.notApplied) {
       const body = payload?.bodies.find((of) => of.hash === hash);
-      if (body !== undefined) return body.bytes;
+      if (body !== undefined) return originalBytes(body);
     }
   }
   return undefined;

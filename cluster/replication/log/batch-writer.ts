@@ -11,12 +11,14 @@
  * is durable. Entries are applied while it is in flight, and recovery must replay both in the same order. So the layer briefly
  * shows rows that are not durable. That is safe: no actor reads them, and a failed write stops the node.
  */
+import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import type { GroupCommit } from '../../../runtime/actor/log.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { logIndex, type LogIndex, type ShardId } from '../../../runtime/base/ids.ts';
 import { PackBuffer } from '../../../runtime/codec/codec.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
 import { isBodyBytes } from '../../../runtime/store/body-rows.ts';
+import { originalBytes } from '../../../runtime/store/compression/compressed-body.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import type { Store, StoreOp } from '../../../runtime/store/store.ts';
 import { batchRows, markRow, outlineOf, type ReplicaMark } from './batch.ts';
@@ -222,7 +224,7 @@ export class BatchWriter {
     const sort = (ops: readonly StoreOp[]): void => {
       for (const op of ops) (isDirect(op) ? direct : own).push(op);
     };
-    for (const { hash, bytes } of taken.bodies) sort(bodies.attach(hash, bytes));
+    for (const body of taken.bodies) sort(this.#attachBody(body));
     for (const { entry } of taken.entries) this.#attach(entry, sort);
     for (const [group, index] of upTo) {
       for (const { hashes } of group.compact(index)) for (const hash of hashes) sort(bodies.entryReleases(hash));
@@ -245,9 +247,16 @@ export class BatchWriter {
   }
 
   #attach({ hashes, payload }: GatheredEntry['entry'], sort: (ops: readonly StoreOp[]) => void): void {
-    const { bodies, staging } = this.#o;
-    if (payload !== null) for (const body of payload.bodies) sort(bodies.attach(body.hash, body.bytes));
+    const { staging } = this.#o;
+    if (payload !== null) for (const body of payload.bodies) sort(this.#attachBody(body));
     if (staging.count > 0) for (const hash of hashes) sort(staging.claim(hash));
+  }
+
+  #attachBody(body: BodyAttachment): readonly StoreOp[] {
+    const { bodies, tree } = this.#o;
+    if (body.isCompressed === true && tree.takesCompressed?.() === true)
+      return bodies.attach(body.hash, body.bytes, true);
+    return bodies.attach(body.hash, originalBytes(body));
   }
 
   #batchRows(

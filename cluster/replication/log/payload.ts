@@ -11,6 +11,7 @@ import { crc32 } from '../../../runtime/codec/checksum.ts';
 import { pack, unpackShared } from '../../../runtime/codec/codec.ts';
 import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import { keyBytesMax } from '../../../runtime/store/check-ops.ts';
+import { originalSize } from '../../../runtime/store/compression/compressed-body.ts';
 import { keyspace } from '../../../runtime/store/keys.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
 import { opsOf, type StoredOps, storedOps } from './stored-ops.ts';
@@ -102,9 +103,10 @@ export class Payload {
     return bytes;
   }
 
+  /** Counts compressed bodies at their original size, because a store may need them in that form. */
   get bodyBytes(): number {
     let bytes = 0;
-    for (const body of this.bodies) bytes += body.bytes.byteLength;
+    for (const body of this.bodies) bytes += originalSize(body);
     return bytes;
   }
 }

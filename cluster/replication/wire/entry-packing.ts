@@ -11,6 +11,7 @@
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import { type LogIndex, logIndex, type NodeId, term } from '../../../runtime/base/ids.ts';
 import { verifyBody } from '../../../runtime/store/body-hash.ts';
+import { verifiedChecksum } from '../../../runtime/store/compression/compressed-body.ts';
 import type { Entry, Position } from '../../raft/protocol.ts';
 import { kindNumber, kindOf } from '../log/batch.ts';
 import { frameRefused } from '../codes.ts';
@@ -56,7 +57,7 @@ export function encodeEntries(
     const { kind, timeMs, configuration } = kept;
     let { sum } = kept;
     let packed: Uint8Array | null = null;
-    const bodies: (readonly [string, Uint8Array])[] = [];
+    const bodies: WireEntry[8][number][] = [];
     const isWitness = of.isWitnessAt(head.index);
     if (kind === 'data' && isWitness) {
       sum = kept.payload?.sum ?? sum;
@@ -64,11 +65,11 @@ export function encodeEntries(
       const payload = kept.payload ?? of.cache.readBack(group, kept);
       if (payload === null || !payload.isWhole) return null;
       ({ packed, sum } = payload);
-      for (const { hash, bytes: body, checksum, keptBy = null } of payload.bodies) {
+      for (const { hash, bytes: body, checksum, isCompressed, keptBy = null } of payload.bodies) {
         if (keptBy !== null) suitsAll = false;
         if (keptBy === of.to) continue;
         if (body.byteLength > of.bodyInlineBytesMax || bodyBytes + body.byteLength > appendBodyBytesMax) continue;
-        bodies.push([hash, body]);
+        bodies.push(isCompressed === true ? [hash, body, true] : [hash, body]);
         checksums.push(checksum ?? verifyBody(hash, body));
         bodyBytes += body.byteLength;
       }
@@ -116,12 +117,13 @@ function payloadOf(
   const { timeMs, sum, hashes, packed, bodies, isWitness } = of;
   if (isWitness) return headOnly(timeMs, sum);
   if (packed === null) throw frameRefused('an entry has no payload, and this node is not a witness');
-  for (const [hash, bytes, checksum] of bodies) {
+  const brought = bodies.map(([hash, bytes, isCompressed = false, checksum = null]): BodyAttachment => {
     if (!hashes.includes(hash)) throw frameRefused('a body is not referenced by its entry');
-    if (verifyBody(hash, bytes, checksum) === null) throw frameRefused('a body does not match its hash');
-  }
+    const body = { hash, bytes, checksum, isCompressed };
+    if (verifiedChecksum(body) === null) throw frameRefused('a body does not match its hash');
+    return body;
+  });
 
-  const brought: BodyAttachment[] = bodies.map(([hash, bytes]) => ({ hash, bytes }));
   if (keptBody !== undefined && bodies.length < hashes.length) {
     for (const hash of hashes) {
       const kept = keptBody(hash);

@@ -161,9 +161,14 @@ function decodeEntry(fields: readonly unknown[], checksums: MessageFields): Wire
     packed === null ? null : bytes(packed),
     configuration === null ? null : decodeConfiguration(configuration),
     array(bodies, 'bodies', 100_000).map((body) => {
-      const [hash, of] = array(body, 'body', 2);
+      const [hash, of, isCompressed] = array(body, 'body', 3);
       const checksum = checksums.next() ?? null;
-      return [hashText(hash), bytes(of), checksum === null ? null : count(checksum, 'checksum')] as const;
+      return [
+        hashText(hash),
+        bytes(of),
+        isCompressed === true,
+        checksum === null ? null : count(checksum, 'checksum'),
+      ] as const;
     }),
   ];
 }

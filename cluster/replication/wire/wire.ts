@@ -17,8 +17,8 @@ export type WireEntry = readonly [
   hashes: readonly string[],
   packed: Uint8Array | null,
   configuration: Configuration | null,
-  /** The decoder adds `checksum`, which travels in `WireEntries`. */
-  bodies: readonly (readonly [hash: string, bytes: Uint8Array, checksum?: number | null])[],
+  /** The decoder adds `checksum`, which travels in `WireEntries`. A body that is not compressed has only two fields on the wire. */
+  bodies: readonly (readonly [hash: string, bytes: Uint8Array, isCompressed?: boolean, checksum?: number | null])[],
 ];
 
 /** The entries of an append. */

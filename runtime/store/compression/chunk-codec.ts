@@ -1,12 +1,15 @@
 /**
  * zstd for one chunk of a body. Each chunk is a zstd frame of its own, so a partial read decompresses only what it needs.
  *
- * `chunk-compression.ts` decides on which thread a chunk is compressed.
+ * A small body is compressed where it arrives (`compressed-body.ts`), and any other at a checkpoint (`chunk-compression.ts`).
  */
 import { constants } from 'node:zlib';
 import { zstdCompressor, zstdDecompressor } from '../../codec/zstd.ts';
 import { chunkBytesMax } from '../body-rows.ts';
 import { chunkDictionary as dictionary } from './chunk-dictionary.ts';
+
+/** Codec IDs are stored in frames, and never change their meaning. */
+export const chunkCodec = 1;
 
 /**
  * A chunk up to this size may shrink enough for a leaf page, where every byte counts. A larger one gets a faster level and no
@@ -58,9 +61,9 @@ export const savesSpace = (chunk: Uint8Array, compressed: Uint8Array): boolean =
 const compressThoroughly = zstdCompressor({ dictionary, params: thorough });
 const compressFast = zstdCompressor({ params: fast });
 
-/** Blocks its thread. */
-export const compressChunk = (chunk: Uint8Array): Uint8Array =>
-  chunk.byteLength > thoroughBytesMax ? compressFast(chunk) : compressThoroughly(chunk);
+/** Blocks its thread. @param into the result may be a view of its start */
+export const compressChunk = (chunk: Uint8Array, into?: Buffer): Uint8Array =>
+  chunk.byteLength > thoroughBytesMax ? compressFast(chunk, into) : compressThoroughly(chunk, into);
 
 const decompress = zstdDecompressor({ dictionary, params: { [constants.ZSTD_d_windowLogMax]: windowLogMax } });
 let scratch: Buffer | undefined;

@@ -14,7 +14,7 @@ Buffer.poolSize = 0;
 
 serveCalls((packed: PackedChunks) => {
   cancelExit?.();
-  const results = unpackChunks(packed).map(compressChunk);
+  const results = unpackChunks(packed).map((chunk) => compressChunk(chunk));
   const compressed = packChunks(results);
   for (const { buffer } of results) freeBytes(new Uint8Array(buffer));
   freeBytes(packed);

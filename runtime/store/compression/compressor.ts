@@ -5,12 +5,11 @@ import { keyspace } from '../keys.ts';
 import type { FrameContent } from '../sealing/frame.ts';
 import type { Compressor } from '../sealing/framed-store.ts';
 import type { StoreOp } from '../store.ts';
-import { decompressChunk, isWorthCompressing, savesSpace } from './chunk-codec.ts';
+import { chunkCodec, decompressChunk, isWorthCompressing, savesSpace } from './chunk-codec.ts';
 import { ChunkCompression } from './chunk-compression.ts';
 import { compressRow, decompressRow } from './row-codec.ts';
 
 /** Codec IDs are stored in frames, and never change their meaning. */
-const chunkCodec = 1;
 const rowCodec = 4;
 /** Shorter rows consist mostly of a checksum, IDs and numbers, and would shrink by a few bytes. */
 const rowBytesMin = 80;
@@ -42,8 +41,8 @@ export function storeCompressor(clock: Clock, isEnabled = true): Compressor {
 async function fillChunks(contents: Contents, ops: readonly StoreOp[], compression: ChunkCompression): Promise<void> {
   const places: number[] = [];
   const chunks: Uint8Array[] = [];
-  for (const [at, { key, value }] of ops.entries()) {
-    if (value === null || !isBodyBytes(key) || !isWorthCompressing(value)) continue;
+  for (const [at, { key, value, codec }] of ops.entries()) {
+    if (value === null || codec !== undefined || !isBodyBytes(key) || !isWorthCompressing(value)) continue;
     places.push(at);
     chunks.push(value);
   }

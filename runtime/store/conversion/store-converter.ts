@@ -12,7 +12,7 @@ import { type ErrorData, OperationError } from '../../base/errors.ts';
 import { invariant } from '../../base/invariant.ts';
 import { Sleeper } from '../../base/waiting.ts';
 import type { Logger } from '../../observe/logger.ts';
-import { type DataDirectory, dataFormatVersion } from '../data-directory.ts';
+import { type DataDirectory, framedFormatVersion } from '../data-directory.ts';
 import type { JournaledStore } from '../journaled-store.ts';
 import type { RowKey } from '../keys.ts';
 import type { LmdbStore } from '../lmdb-store.ts';
@@ -153,11 +153,11 @@ export class StoreConverter {
 
   async #beginWhenAllowed(): Promise<void> {
     const { directory, ring, isAllowed } = this.#o;
-    if (directory.header.formatVersion < dataFormatVersion && !isAllowed()) {
+    if (directory.header.formatVersion < framedFormatVersion && !isAllowed()) {
       this.#activity = { phase: 'waitingForUpgrade' };
       return await this.#pause(upgradeCheckMs);
     }
-    directory.raiseFormat();
+    directory.raiseFormat(framedFormatVersion);
     this.#given.log.info({ isEncrypting: ring.storeKey !== undefined }, 'converting the store in the background');
     // A crash may have left a key that no pass has used yet.
     await this.#beginPass(ring.storeKey === undefined ? clearKeyId : (ring.keyIds[0] ?? ring.addKey()));

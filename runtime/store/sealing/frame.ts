@@ -14,6 +14,9 @@ export const clearKeyId = 0;
 export const keyIdMax = 31;
 const keyIdBits = 5;
 
+/** Stands for a value that does not open. It is shorter than the header of a row, so that it never decodes. */
+export const damagedValue: Uint8Array = Buffer.from('BAD!');
+
 export interface FrameContent {
   /** 0 for bytes that are not compressed. A `Compressor` defines 1 to 7. */
   readonly codec: number;

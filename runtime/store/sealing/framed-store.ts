@@ -23,7 +23,15 @@ import {
   type StoreStats,
 } from '../store.ts';
 import { type FrameState, frameStateKey, frameStateRow, holdsFrame } from './frame-state.ts';
-import { clearKeyId, type DataKeys, decodeFrame, encodeFrame, type FrameContent, keyIdOf } from './frame.ts';
+import {
+  clearKeyId,
+  damagedValue,
+  type DataKeys,
+  decodeFrame,
+  encodeFrame,
+  type FrameContent,
+  keyIdOf,
+} from './frame.ts';
 
 export interface Compressor {
   /** Returns one item for each op: its compressed value, or undefined to store the value as it is. */
@@ -55,8 +63,6 @@ export interface PassStep {
   readonly isLast: boolean;
 }
 
-/** Shorter than the header of a row, so that it never decodes. */
-export const damagedValue: Uint8Array = Buffer.from('BAD!');
 const noValue = new Uint8Array(0);
 /** Sorts after every key, because keys start with a letter. */
 export const endOfKeys = '\xff' as RowKey;
@@ -230,6 +236,7 @@ export class FramedStore implements Store {
 
   #write(ops: readonly StoreOp[], write: (encoded: readonly StoreOp[]) => Promise<void>): Promise<void> {
     requireValidOps(ops);
+    invariant(this.#state.isFramed || ops.every(({ codec }) => codec === undefined), 'only a frame has a codec');
     const started = this.#inOrder(async () => {
       const written = write(await this.#encode(ops, this.#state));
       // The caller receives any failure. A write apart is not ordered with the others, so all of them are awaited.
@@ -249,7 +256,7 @@ export class FramedStore implements Store {
         const { key, value } = op;
         if (value === null || value.byteLength === 0 || !holdsFrame(state, key)) encoded.push(op);
         else {
-          const content = compressed?.[at] ?? { codec: 0, bytes: value };
+          const content = compressed?.[at] ?? { codec: op.codec ?? 0, bytes: value };
           encoded.push({ key, value: encodeFrame(key, content, state.keyId, this.#o.keys) });
         }
 

@@ -8,7 +8,7 @@ import { readRepository } from '../../tidy/repository.ts';
 import { isAtLeast, releases } from '../releases.ts';
 
 /** The data format that each minor version writes. Add rows; never change one. */
-const dataFormats: Readonly<Record<string, number>> = { '0.2.0': 3, '0.3.0': 3, '0.4.0': 3 };
+const dataFormats: Readonly<Record<string, number>> = { '0.2.0': 3, '0.3.0': 3, '0.4.0': 4 };
 
 /** How often the sources name each released level. */
 const releasedGates: Readonly<Record<string, number>> = { '0.2.0': 113, '0.3.0': 177 };

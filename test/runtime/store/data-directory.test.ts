@@ -64,7 +64,7 @@ void test('data directory: it is made for its owner only, and found again with t
   for (const name of [header, 'store.lmdb']) assert.equal(statSync(join(path, name)).mode & 0o077, 0, name);
   const again = open(path, { create: () => assert.fail('there is a node already') });
   const { createdMs, ...rest } = again.header;
-  assert.deepEqual(rest, { ...identity, formatVersion: 3, hasStore: true });
+  assert.deepEqual(rest, { ...identity, formatVersion: 4, hasStore: true });
   assert.ok(createdMs > 0);
   again.close();
 });
@@ -146,7 +146,7 @@ void test("data directory: another node's or another program's data are refused"
 
 void test('data directory: data of a newer version are refused', async (context) => {
   const path = await usedDirectory(directoryOf(context));
-  rewriteHeader(path, { formatVersion: 4 });
+  rewriteHeader(path, { formatVersion: 5 });
   assert.equal(refusal(path), 'dataTooNew');
 });
 
@@ -198,7 +198,7 @@ void test('data directory: opening flushes it, because a killed compaction may h
   assert.deepEqual(flushed, [statSync(path).ino]);
 });
 
-void test('data directory: an existing store keeps format 2 until it is raised, and a new store starts with 3', async (context) => {
+void test('data directory: an existing store keeps format 2 until it is raised, and a new store starts with 4', async (context) => {
   const path = await usedDirectory(directoryOf(context));
   const formatAfter = (act: (directory: DataDirectory) => void): number => {
     const directory = open(path);
@@ -212,7 +212,7 @@ void test('data directory: an existing store keeps format 2 until it is raised, 
     2,
   );
   assert.equal(
-    formatAfter((directory) => directory.raiseFormat()),
+    formatAfter((directory) => directory.raiseFormat(3)),
     3,
   );
   assert.equal(
@@ -223,6 +223,6 @@ void test('data directory: an existing store keeps format 2 until it is raised, 
   rmSync(join(path, 'store.lmdb'));
   assert.equal(
     formatAfter(() => undefined),
-    3,
+    4,
   );
 });

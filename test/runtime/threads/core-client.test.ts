@@ -8,6 +8,8 @@ import { systemRandom } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { CoreClient, type CoreClientOptions } from '../../../runtime/threads/core-client.ts';
 import { CoreServer } from '../../../runtime/threads/core-server.ts';
+import { hashBody } from '../../../runtime/store/body-hash.ts';
+import { originalBytes } from '../../../runtime/store/compression/compressed-body.ts';
 import { LocalCore } from '../../../runtime/threads/local-core.ts';
 import { PlainTarget } from './plain-target.ts';
 
@@ -51,7 +53,7 @@ function inProcess(): World {
 
 for (const [way, make, kept] of [
   // What a worker gives away is nobody else's.
-  ['over a port', overPort, { isOwn: true, checksum: null }],
+  ['over a port', overPort, { isOwn: true, checksum: null, isCompressed: false }],
   ['in the core itself', inProcess, {}],
 ] as const) {
   void test(`${way}: an ask carries its id, watermark, principal, trace and bodies`, async () => {
@@ -207,4 +209,24 @@ void test('the steps of a cut that pause notices overtake its reads, and mail ov
     ['echo', ...steps],
   );
   assert.equal(served.at(-1), 'read');
+});
+
+void test('a worker compresses bodies only after the core has said that all nodes take them', async () => {
+  const { core, target, close } = overPort();
+  let isOn = false;
+  Object.assign(target, { takesCompressed: () => isOn });
+  const text = Buffer.alloc(100_000, 'A line of a message.\r\n');
+  const send = async (): Promise<boolean | undefined> => {
+    const bytes = new Uint8Array(text);
+    await core.ask(echoes.ref('k'), { kind: 'echo' }, { principal, bodies: [{ bytes, ...hashBody(bytes) }] });
+    const [body] = target.asked.at(-1)!.bodies;
+    assert.ok(text.equals(originalBytes(body!)));
+    assert.equal(bytes.length, 0, 'the worker keeps no copy');
+    return body!.isCompressed;
+  };
+
+  assert.deepEqual([await send(), await send()], [false, false]);
+  isOn = true;
+  assert.deepEqual([await send(), await send()], [false, true]);
+  close();
 });

@@ -7,6 +7,7 @@
 import type { ActorRef, AskOptions, BodyAttachment } from '../../../runtime/actor/actor.ts';
 import type { CommandRequest, Outcome } from '../../../runtime/actor/request.ts';
 import { type ErrorData, OperationError, refused } from '../../../runtime/base/errors.ts';
+import { compressBody } from '../../../runtime/store/compression/compressed-body.ts';
 import { CommandIds } from '../../../runtime/threads/command-ids.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Machine } from '../../../library/simulator/machine.ts';
@@ -27,12 +28,11 @@ const askedElsewhere = new Set(['stopping', 'notReached', 'notLeader', 'outcomeU
 /** Of a command that was sent before and whose record is gone: it may have had its effect. */
 const unsureForGood = new Set(['commandSettled']);
 
-/** An edge thread moves its buffer to the core, which may keep or free it. */
-const givenAway = (body: BodyAttachment): BodyAttachment => ({
-  ...body,
-  bytes: new Uint8Array(body.bytes),
-  isOwn: true,
-});
+/** An edge thread moves its buffer to the core, which may keep or free it. Half of the bodies are compressed first. */
+function givenAway(body: BodyAttachment): BodyAttachment {
+  const compressed = body.hash.charCodeAt(0) % 2 === 0 ? compressBody(body) : null;
+  return { ...(compressed ?? { ...body, bytes: new Uint8Array(body.bytes) }), isOwn: true };
+}
 
 export interface SimCoreOptions {
   readonly name: string;

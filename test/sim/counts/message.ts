@@ -1,10 +1,12 @@
 /** The message that the sessions send, and how its bytes are recognized on the mesh. */
+import { hash } from 'node:crypto';
 
 export const messageBytes = 10 * 1024;
 export const senderAddress = 'sender@load.example';
 
-const lastLine = Buffer.from('\r\nThis line ends the counted message.\r\n');
-const filler = `${'x'.repeat(76)}\r\n`;
+const hashLength = 43;
+/** Hexadecimal digits compress to about half, as a mix of text and attachments does. */
+const filler = Array.from({ length: messageBytes / 64 }, (_, line) => `${hash('sha256', String(line))}\r\n`).join('');
 
 /** @param id makes the Message-ID and the body hash unique */
 export function messageTo(recipient: string, id: string): Buffer {
@@ -19,15 +21,15 @@ export function messageTo(recipient: string, id: string): Buffer {
   const bodyStart = bytes.write(`${header.join('\r\n')}\r\n\r\n`);
   bytes.fill(filler, bodyStart);
   // Keeps the filler from ending in half a line break.
-  bytes.fill('x', messageBytes - lastLine.length - 2);
-  lastLine.copy(bytes, messageBytes - lastLine.length);
+  bytes.write('00\r\n', messageBytes - 4);
   return bytes;
 }
 
-/** Searches the encoded frame, so the result does not depend on which field carries a body. */
-export function bodyBytesIn({ buffer, byteOffset, byteLength }: Uint8Array): number {
-  const frame = Buffer.from(buffer, byteOffset, byteLength);
-  let bodies = 0;
-  for (let at = frame.indexOf(lastLine); at >= 0; at = frame.indexOf(lastLine, at + 1)) bodies++;
-  return bodies * messageBytes;
+/** A body is a byte string in a list with its hash, so the result does not depend on which message carries it. */
+export function bodyBytesIn(value: unknown): number {
+  if (!Array.isArray(value)) return 0;
+
+  const hasHash = value.some((item) => typeof item === 'string' && item.length === hashLength);
+  const bytesOf = (item: unknown): number => (hasHash && item instanceof Uint8Array ? item.length : bodyBytesIn(item));
+  return value.reduce((sum: number, item) => sum + bytesOf(item), 0);
 }

@@ -5,6 +5,7 @@ import type { NodePlace, SimNode } from '../../../library/simulator/sim-node.ts'
 import type { SimWorld } from '../world/sim-world.ts';
 import { codecCalls } from './codec-calls.ts';
 import { frameKind, messageKinds, rowKind } from './kinds.ts';
+import { chunkCodec, decompressChunk } from '../../../runtime/store/compression/chunk-codec.ts';
 import { bodyBytesIn } from './message.ts';
 import { type CountName, type Counts, Tally } from './tally.ts';
 
@@ -55,10 +56,11 @@ export class Meter {
       warm: (keys, done) => tree.warm(keys, done),
       stats: () => tree.stats(),
       close: () => tree.close(),
+      takesCompressed: () => true,
       write: (ops) => {
         this.#countWrite('journal syncs', 'rows journaled', ops);
         for (const { key, value } of ops) this.tally.add('bytes journaled', key.length + (value?.byteLength ?? 0));
-        return tree.write(ops);
+        return tree.write(ops.map(withOriginalBytes));
       },
       writeApart: (ops) => {
         this.#countWrite('checkpoint writes', 'rows checkpointed', ops);
@@ -80,7 +82,7 @@ export class Meter {
 
   #countFrame(stream: string, frame: unknown, packed: Uint8Array): void {
     const { tally } = this;
-    const bodyBytes = bodyBytesIn(packed);
+    const bodyBytes = bodyBytesIn(frame);
     tally.addKind('frames', frameKind(frame));
     for (const kind of messageKinds(frame)) tally.addKind('mesh messages', kind);
     tally.add('mesh bytes, bodies', bodyBytes);
@@ -95,3 +97,9 @@ export class Meter {
     tally.add('socket writes');
   }
 }
+
+/** The simulated disk has no frames. */
+const withOriginalBytes = ({ key, value, codec }: StoreOp): StoreOp => ({
+  key,
+  value: codec === chunkCodec ? decompressChunk(value!)! : value,
+});
