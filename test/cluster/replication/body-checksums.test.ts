@@ -30,7 +30,7 @@ void test('body checksums: each body arrives with its own', async () => {
   const [append] = decodeFrame(world.framesSent[0]!.frame, { shardCount: 2, messagesMax: 8 });
   assert.ok(append?.kind === 'raft');
   assert.deepEqual(
-    append.entries[0]![8].map((body) => body[2]),
+    append.entries[0]![8].map((body) => body[3]),
     [first, second].map(({ hash, bytes }) => bodyChecksum(hash, bytes)),
   );
   assert.ok([first, second].every(({ hash }) => world.node('n2').bodies.has(hash)));
