@@ -1,6 +1,10 @@
 /** Decides whether this version can replace the one on a node while the other nodes keep running theirs. Pure. */
 import { explained } from '../../../runtime/base/errors.ts';
-import { dataFormatVersion, unframedFormatVersion } from '../../../runtime/store/data-directory.ts';
+import {
+  dataFormatVersion,
+  framedFormatVersion,
+  unframedFormatVersion,
+} from '../../../runtime/store/data-directory.ts';
 import { isOfRows, missingFeatures } from '../../membership/metadata/features.ts';
 
 export interface ProgramFacts {
@@ -36,8 +40,10 @@ export function judgeUpgrade(own: ProgramFacts, { dataFormat, features, others }
     ...(others ?? []).flatMap((other) => againstNode(own, other)),
   ];
   const coming = missingFeatures(own.features, features);
+  // A node changes to format 4 with its first compressed body, which a witness never gets. The features already rule out a downgrade.
+  const isUpgraded = coming.length === 0 && dataFormat >= framedFormatVersion;
   const changes = [
-    ...formatChanges(dataFormat),
+    ...(isUpgraded ? [] : formatChanges(dataFormat)),
     ...(coming.length === 0
       ? []
       : [`features enabled once all nodes support them: ${coming.join(', ')}; older versions cannot start after that`]),

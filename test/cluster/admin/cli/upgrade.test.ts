@@ -19,8 +19,13 @@ void test('what is switched on by the last node is no reason against it, and is 
 });
 
 void test('a change of the data format is announced', () => {
-  const place = { dataFormat: dataFormatVersion - 1, features: own.features, others: [] };
+  const place = { dataFormat: dataFormatVersion - 1, features: ['a'], others: [] };
   assert.match(judgeUpgrade(own, place).changes.join(), /previous version cannot read the data once all nodes are/);
+});
+
+void test('an upgraded node that has stored no compressed body, such as a witness, has no change ahead', () => {
+  assert.deepEqual(judgeUpgrade(own, { dataFormat: 3, features: own.features, others: [] }).changes, []);
+  assert.match(judgeUpgrade(own, { dataFormat: 2, features: own.features, others: [] }).changes.join(), /from 2/);
 });
 
 void test('a downgrade below what the cluster does is refused, and so are nodes that have no wire in common', () => {
