@@ -27,8 +27,9 @@ export function bodiesInMemory(bodies: readonly BodyAttachment[]): OutgoingBodie
   if (bodies.length === 0) return noBodies;
   const sent = splitBodies(bodies);
   const sources = sent.staged.map(({ hash, sizeBytes }): BodySource => {
-    const bytes = originalBytes(bodies.find((body) => body.hash === hash)!);
-    return { hash, sizeBytes, read: (offset, length) => bytes.subarray(offset, offset + length) };
+    const body = bodies.find((each) => each.hash === hash)!;
+    // A compressed body fits into one piece, so it is decompressed once, and only when the link has room for it.
+    return { hash, sizeBytes, read: (offset, length) => originalBytes(body).subarray(offset, offset + length) };
   });
   return { sent, sources };
 }

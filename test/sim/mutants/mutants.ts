@@ -471,6 +471,12 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
     seenAs: /stored a corrupt body/,
     edits: [{ file: 'runtime/store/body-hash.ts', find: ' ^ crc32(Buffer.from(hash))', put: '' }],
   },
+  {
+    name: 'compressed body: kept without its flag',
+    testFile: 'test/cluster/rpc/compressed-bodies.test.ts',
+    seenAs: /compressed bytes pass for the original/,
+    edits: [{ file: 'cluster/rpc/kept-bodies.ts', find: 'checksum, isCompressed }', put: 'checksum }' }],
+  },
   ...membershipMutants,
   ...promotionMutants,
   ...outboundMutants,
