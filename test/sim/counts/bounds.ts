@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { prepareMove } from './bulk-move.ts';
-import type { Load } from './count-work.ts';
+import type { Load, Work } from './count-work.ts';
 import { countNames, type Counts } from './tally.ts';
 
 export type Recorded = Readonly<Record<string, number>>;
@@ -12,6 +12,7 @@ const small = { seed: 1, shards: 32, recipients: 50, sessionsPerNode: 30, messag
 export const guardedLoads: ReadonlyMap<string, Load> = new Map([
   ['1 node', { ...small, nodes: 1 }],
   ['3 nodes', { ...small, nodes: 3 }],
+  ['3 nodes, by role', { ...small, nodes: 3, hasRoles: true }],
   ['3 nodes, uncached', { ...small, nodes: 3, isUncached: true }],
   ['3 nodes, bulk move', { ...small, nodes: 3, shards: 4, recipients: 1, messagesPerNode: 100, prepare: prepareMove }],
   ['9 nodes', { ...small, nodes: 9 }],
@@ -29,6 +30,11 @@ const slackMin = 0.02;
 export const updateAdvice =
   'If the change is intended, run "npm run sim:counts -- --update-bounds" and commit test/sim/counts/bounds.json. ' +
   '"npm run sim:counts -- --kinds" shows which rows and messages are counted.';
+
+/** Returns the counts of a load by their names in `bounds.json`: those of each role, or else the sums. */
+export function guardedCounts(load: string, { perMessage, byRole }: Work): (readonly [string, Counts])[] {
+  return byRole.size === 0 ? [[load, perMessage]] : [...byRole].map(([role, counts]) => [`${load}: ${role}`, counts]);
+}
 
 export function readBounds(): Readonly<Record<string, Recorded>> {
   return JSON.parse(readFileSync(path, 'utf8')) as Record<string, Recorded>;

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { onlyInLongRun } from '../../support/long-run.ts';
-import { guardedLoads, readBounds, updateAdvice, violations } from './bounds.ts';
+import { guardedCounts, guardedLoads, readBounds, updateAdvice, violations } from './bounds.ts';
 import { countWork } from './count-work.ts';
 import { parseOptions } from './options.ts';
 
 for (const [name, load] of guardedLoads) {
   void test(`the work per message stays within its bounds: ${name}`, load.nodes > 9 ? onlyInLongRun : {}, async () => {
-    const { perMessage } = await countWork(load, () => undefined);
-    const found = violations(perMessage, readBounds()[name] ?? {});
+    const work = await countWork(load, () => undefined);
+    const found = guardedCounts(name, work).flatMap(([key, counts]) =>
+      violations(counts, readBounds()[key] ?? {}).map((line) => `${key}, ${line}`),
+    );
     assert.ok(found.length === 0, [...found, updateAdvice].join('\n'));
   });
 }

@@ -27,6 +27,11 @@ const topics: Record<string, TopicMaker> = {
 /** Their actors do not change during a run. */
 const unchanging = { watch: () => () => undefined, listen: () => () => undefined };
 
+const namePrefix = 'edge-';
+
+/** Returns the node of a worker thread. A core thread has the name of its node. */
+export const nodeOfThread = (name: string): string => name.replace(namePrefix, '');
+
 export class EdgeThread implements Owner {
   readonly name: string;
   readonly clock: Clock;
@@ -36,7 +41,7 @@ export class EdgeThread implements Owner {
 
   /** @param posted called for each message between the two threads */
   constructor(world: SimWorld, { id, life, node, hardware }: Machine, posted: () => void) {
-    this.name = `edge-${id}`;
+    this.name = namePrefix + id;
     this.clock = new NodeClock(world.timeline, this, hardware);
     this.random = world.dice.split(this.name);
     const { clock, random, name: peer } = this;

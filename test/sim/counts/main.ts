@@ -1,8 +1,8 @@
 /** `npm run sim:counts`: see `--help`. */
-import { guardedLoads, writeBounds } from './bounds.ts';
+import { guardedCounts, guardedLoads, writeBounds } from './bounds.ts';
 import { countWork, type Load, type Work } from './count-work.ts';
 import { type CountsOptions, parseOptions, usage } from './options.ts';
-import { formatReport } from './report.ts';
+import { formatReport, formatRoles } from './report.ts';
 import type { Counts } from './tally.ts';
 
 async function main(words: readonly string[]): Promise<number> {
@@ -25,11 +25,17 @@ async function report({ loads, showsKinds }: CountsOptions): Promise<void> {
   const byNodes = new Map<number, Work>();
   for (const load of loads) byNodes.set(load.nodes, await count(load));
   process.stdout.write(`${formatReport(byNodes, showsKinds)}\n`);
+
+  const ofThree = loads.find(({ nodes }) => nodes === 3);
+  if (ofThree === undefined) return;
+  process.stdout.write(`\n${formatRoles(await count({ ...ofThree, hasRoles: true }), showsKinds)}\n`);
 }
 
 async function updateBounds(): Promise<void> {
   const byLoad = new Map<string, Counts>();
-  for (const [name, load] of guardedLoads) byLoad.set(name, (await count(load)).perMessage);
+  for (const [name, load] of guardedLoads) {
+    for (const [key, counts] of guardedCounts(name, await count(load))) byLoad.set(key, counts);
+  }
   writeBounds(byLoad);
   process.stdout.write('Updated test/sim/counts/bounds.json.\n');
 }

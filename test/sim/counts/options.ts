@@ -13,6 +13,7 @@ export interface CountsOptions {
 export const usage = `npm run sim:counts -- [options]
 
 Delivers 10 KiB messages to simulated clusters without faults, and prints the work per message.
+For three nodes, a second load shows it by role: edge, leader and follower.
 
   --nodes 1,3,6,9,25   cluster sizes
   --sessions 50        SMTP sessions per node

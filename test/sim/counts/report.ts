@@ -1,4 +1,4 @@
-/** Formats the counts as tables, with one column for each cluster size. */
+/** Formats the counts as tables, with one column for each cluster size or role. */
 import { type Cell, formatTable } from '../../../bench/measure/table.ts';
 import type { Work } from './count-work.ts';
 import { type CountName, countNames, type Counts } from './tally.ts';
@@ -25,6 +25,10 @@ export function formatReport(byNodes: ReadonlyMap<number, Work>, showsKinds: boo
     formatTable(['batching', ...heads], batching),
     formatTable(['idle, per node and second', ...heads], rowsOf(idle, showsKinds)),
   ].join('\n\n');
+}
+
+export function formatRoles({ byRole }: Work, showsKinds: boolean): string {
+  return formatTable(['per message, 3 nodes', ...byRole.keys()], rowsOf([...byRole.values()], showsKinds));
 }
 
 function rowsOf(columns: readonly Counts[], showsKinds: boolean): Cell[][] {

@@ -9,7 +9,10 @@ export const countNames = [
   'journal syncs',
   'checkpoint writes',
   'encodes',
+  'bytes encoded',
   'decodes',
+  'body hashes',
+  'body compressions',
   'mesh messages',
   'frames',
   'socket writes',
@@ -22,6 +25,12 @@ export type CountName = (typeof countNames)[number];
 
 /** The keys are count names, and `<count name>: <kind>` for the parts of a count. */
 export type Counts = ReadonlyMap<string, number>;
+
+export function sumOf(all: Iterable<Counts>): Counts {
+  const sums = new Map<string, number>();
+  for (const counts of all) for (const [key, count] of counts) sums.set(key, (sums.get(key) ?? 0) + count);
+  return sums;
+}
 
 export class Tally {
   #counts = new Map<string, number>();
