@@ -1,5 +1,4 @@
 /** The CPU of real newsletters that arrive one at a time, beside Postfix, rspamd and Dovecot with the same checks. */
-import { execFileSync } from 'node:child_process';
 import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { samplesForFullWeight } from '../../actors/inbound/inspect/bayes/scoring.ts';
@@ -13,7 +12,13 @@ import { type CorpusFile, readCorpusFiles } from '../load/corpus-files.ts';
 import { benchAddress } from '../load/recipients.ts';
 import { type LoadKey, signatureField } from '../load/signed-message.ts';
 import { median } from '../measure/medians.ts';
-import { blockList, clientAddress, clientChecks } from '../peers/checking-services.ts';
+import {
+  blockList,
+  type TlsSettings,
+  clientAddress,
+  clientChecks,
+  writeCertificate,
+} from '../peers/checking-services.ts';
 import { servers } from '../peers/peers.ts';
 import { mailGid, mailUid } from '../peers/postfix-config.ts';
 import { startRspamd } from '../peers/rspamd.ts';
@@ -44,10 +49,8 @@ export interface ReceivingCosts {
 }
 
 /** Shared by all servers. */
-interface Files {
+interface Files extends TlsSettings {
   readonly samples: string;
-  readonly certificate: string;
-  readonly key: string;
 }
 
 const gapMs = 200;
@@ -149,16 +152,11 @@ function writeFiles(directory: string, corpus: readonly CorpusFile[]): Files {
     const samples = corpus.filter(({ path }) => path.startsWith(prefix)).slice(0, samplesForFullWeight + 20);
     for (const [at, { bytes }] of samples.entries()) writeFileSync(join(directory, kind, `${at}.eml`), bytes);
   }
-
-  const certificate = join(directory, 'certificate.pem');
-  const key = join(directory, 'key.pem');
-  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench.example'.split(' ');
-  execFileSync('openssl', [...request, '-keyout', key, '-out', certificate], { stdio: 'pipe' });
-  return { samples: directory, certificate, key };
+  return { samples: directory, ...writeCertificate(directory) };
 }
 
 async function ringpost(run: Run, checkout: Checkout, files: Files): Promise<Receiver> {
-  const server = await run.startNode(checkout, [`tls.certificate=${files.certificate}`, `tls.key=${files.key}`]);
+  const server = await run.startNode(checkout, files.ringpostSets);
   const dataDir = dirname(server.socketPath!);
   const settings = { 'inbound.enforce': 'true', 'spam.dnsbl': blockList, 'inbound.messagesPerMinuteMax': '100000' };
   for (const [key, value] of Object.entries(settings))
@@ -188,8 +186,7 @@ async function peers(run: Run, files: Files): Promise<Receiver> {
     ...clientChecks,
     `smtpd_milters = unix:${rspamd.socketPath}`,
     `virtual_transport = lmtp:unix:${dataDir}/run/lmtp`,
-    'smtpd_tls_security_level = may',
-    `smtpd_tls_chain_files = ${files.key}, ${files.certificate}`,
+    ...files.postfixSettings,
   ];
   const postfix = await servers.postfix({
     dataDir: run.makeDirectory('postfix'),

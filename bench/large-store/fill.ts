@@ -14,6 +14,7 @@ import { errorData } from '../../runtime/base/errors.ts';
 import { AdminClient } from '../../runtime/cli/admin-client.ts';
 import { textPool } from '../load/realistic-mail.ts';
 import { benchAddress, benchAddresses } from '../load/recipients.ts';
+import { attachmentLinesOf, base64LineBytes, pickByWeight, spread, textBytesOf } from '../load/size-mix.ts';
 import { addDomain, importAccounts, setPassword } from '../peers/ringpost-accounts.ts';
 import { ringpostCli } from '../peers/ringpost-cli.ts';
 import { type NodePlace, StoreNode } from './node.ts';
@@ -25,14 +26,6 @@ export const readerCount = 5;
 /** One message in 101 has this word in its text. */
 export const rareWord = 'quarterlyforecast';
 
-/** Each row is a share of the messages and the range of their attachment. The mean message has about 110 KB. */
-const attachments = [
-  { share: 0.82, bytesMin: 0, bytesMax: 0 },
-  { share: 0.13, bytesMin: 20_000, bytesMax: 250_000 },
-  { share: 0.045, bytesMin: 250_000, bytesMax: 2_000_000 },
-  { share: 0.005, bytesMin: 2_000_000, bytesMax: 10_000_000 },
-] as const;
-const base64LineBytes = 78;
 const batchesAtOnce = 16;
 const head: ImportHead = { folder: 'INBOX', flags: [], dateMs: null, occurrence: 0 };
 
@@ -114,20 +107,7 @@ async function importBatch(client: AdminClient, address: string, frames: Buffer)
   return errors.length === 0;
 }
 
-/** Returns number `index` of a sequence that covers 0 to 1 evenly. Different primes give independent sequences. */
-const spread = (index: number, prime: number): number => (index * Math.sqrt(prime)) % 1;
-
-function pickByWeight(weights: readonly number[], fraction: number): number {
-  let left = fraction * weights.reduce((sum, weight) => sum + weight);
-  for (const [index, weight] of weights.entries()) {
-    left -= weight;
-    if (left < 0) return index;
-  }
-  return 0;
-}
-
 const mailboxWeights = Array.from({ length: mailboxCount }, (_, index) => 1 / (index + 1));
-const attachmentWeights = attachments.map(({ share }) => share);
 
 class MailSource {
   readonly stored: StoredMail = { messages: 0, bytes: 0 };
@@ -160,17 +140,16 @@ class MailSource {
 
   #message(number: number, address: string): Buffer[] {
     const isSmall = this.#size.mix === 'small';
-    const textBytes = Math.round(isSmall ? 500 * 6 ** spread(number, 3) : 1500 * 20 ** spread(number, 3));
+    const textBytes = isSmall ? Math.round(500 * 6 ** spread(number, 3)) : textBytesOf(number);
     const start = randomInt(this.#text.length - textBytes);
     const words = this.#text.slice(start, start + textBytes).trim();
     const header =
       `Message-ID: <${number}.${start}@load.example>\r\nFrom: <sender${number % 500}@load.example>\r\nTo: <${address}>\r\n` +
       `Subject: ${words.slice(0, 40).replace(/\s+/g, ' ')}\r\nDate: Thu, 1 Jan 2026 12:00:00 +0000\r\nMIME-Version: 1.0\r\n`;
     const text = `Content-Type: text/plain\r\n\r\n${words} ${number % 101 === 0 ? rareWord : ''}\r\n`;
-    const { bytesMin, bytesMax } = attachments[pickByWeight(attachmentWeights, spread(number, 5))] ?? attachments[0];
-    if (isSmall || bytesMax === 0) return [Buffer.from(header + text, 'latin1')];
+    const lines = attachmentLinesOf(number);
+    if (isSmall || lines === 0) return [Buffer.from(header + text, 'latin1')];
 
-    const lines = Math.round((bytesMin + (bytesMax - bytesMin) * spread(number, 7)) / base64LineBytes);
     const firstLine = randomInt(Math.floor(this.#base64.length / base64LineBytes) - lines);
     const opening =
       `${header}Content-Type: multipart/mixed; boundary="=_part"\r\n\r\n--=_part\r\n${text}` +

@@ -35,41 +35,42 @@ export class RealisticMail {
   readonly #pool: string;
   #count = 0;
 
-  constructor(sizeBytes: number, sender: string, dateText: string) {
+  constructor(sizeBytes: number, sender: string, dateText: string, wordCount: number = 1500) {
     this.#sizeBytes = sizeBytes;
     this.#sender = sender;
     this.#dateText = dateText;
-    this.#pool = textPool(sizeBytes + 1024 * 1024, 1500);
+    this.#pool = textPool(sizeBytes + 1024 * 1024, wordCount);
   }
 
   /** Returns the buffer of one session: exactly `sizeBytes`, and the final dot. */
   message(): LoadMessage {
     const bytes = Buffer.alloc(this.#sizeBytes + '.\r\n'.length);
-    return { bytes, next: (recipient) => void bytes.write(`${this.#compose(recipient)}.\r\n`, 'latin1') };
+    return { bytes, next: (recipient) => void bytes.write(`${this.compose(recipient)}.\r\n`, 'latin1') };
   }
 
-  #compose(recipient: string): string {
+  /** @param recipient in angle brackets */
+  compose(recipient: string, sizeBytes: number = this.#sizeBytes): string {
     const noise = randomBytes(300);
     const id = noise.toString('hex', 0, 12);
-    const isFull = this.#sizeBytes >= fullMessageBytesMin;
+    const isFull = sizeBytes >= fullMessageBytesMin;
     const header =
       `${isFull ? this.#traceFields(recipient, id, noise) : ''}Message-ID: <${id}@load.example>\r\n` +
       `Date: ${this.#dateText}\r\nFrom: "${this.#phrase(14)}" <${this.#sender}>\r\nTo: ${recipient}\r\n` +
       `X-Sent-Us: ${String(machineUs()).padStart(16, '0')}\r\n` +
       `Subject: ${this.#phrase(45)}\r\nMIME-Version: 1.0\r\n`;
     const plain = 'Content-Type: text/plain; charset=UTF-8\r\n\r\n';
-    if (!isFull || this.#count++ % 4 === 0) return this.#fill(header + plain, '\r\n');
+    if (!isFull || this.#count++ % 4 === 0) return this.#fill(header + plain, '\r\n', sizeBytes);
     let text = `${header}Content-Type: multipart/alternative; boundary="=_${id}"\r\n\r\n--=_${id}\r\n${plain}`;
     let html = `\r\n--=_${id}\r\nContent-Type: text/html; charset=UTF-8\r\n\r\n<html><body><table>\r\n`;
     const end = `</table></body></html>\r\n--=_${id}--\r\n`;
     for (;;) {
       const paragraph = `${this.#text(paragraphBytes)}\r\n`;
       const row = `${paragraphStart}${paragraph}</td></tr>\r\n`;
-      if (text.length + paragraph.length + html.length + row.length + end.length > this.#sizeBytes) break;
+      if (text.length + paragraph.length + html.length + row.length + end.length > sizeBytes) break;
       text += paragraph;
       html += row;
     }
-    return this.#fill(text, html + end);
+    return this.#fill(text, html + end, sizeBytes);
   }
 
   /** The signature has a private field name, so that no server looks up its key. */
@@ -84,8 +85,8 @@ export class RealisticMail {
     );
   }
 
-  #fill(start: string, end: string): string {
-    return start + this.#text(this.#sizeBytes - start.length - end.length) + end;
+  #fill(start: string, end: string, sizeBytes: number): string {
+    return start + this.#text(sizeBytes - start.length - end.length) + end;
   }
 
   #phrase(length: number): string {

@@ -86,6 +86,23 @@ export async function startMilters(directory: string): Promise<{ children: Child
   };
 }
 
+export interface TlsSettings {
+  readonly ringpostSets: readonly string[];
+  readonly postfixSettings: readonly string[];
+}
+
+/** Creates a P-256 certificate, which is the kind that Ringpost orders, and returns the settings with which servers offer it. */
+export function writeCertificate(directory: string): TlsSettings {
+  const certificate = join(directory, 'certificate.pem');
+  const key = join(directory, 'key.pem');
+  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench.example'.split(' ');
+  execFileSync('openssl', [...request, '-keyout', key, '-out', certificate], { stdio: 'pipe' });
+  return {
+    ringpostSets: [`tls.certificate=${certificate}`, `tls.key=${key}`],
+    postfixSettings: ['smtpd_tls_security_level = may', `smtpd_tls_chain_files = ${key}, ${certificate}`],
+  };
+}
+
 export async function startDaemon(
   directory: string,
   name: string,

@@ -78,6 +78,7 @@ function runningServer(nodes: BenchClusterMember[], options: StartOptions, start
     name: 'ringpost',
     version: `${ringpostVersion(options.checkout)} on ${nodes.length} nodes`,
     smtpPort: first.smtpPort,
+    socketPath: first.socketPath,
     rootPids: pids,
     startMs,
     nodes: nodes.map((node) => ({

@@ -48,7 +48,7 @@ export interface RunningServer {
   readonly version: string;
   /** Of a cluster: of its first node. 0 when it takes no mail by SMTP. */
   readonly smtpPort: number;
-  /** The admin socket of a single Ringpost node. */
+  /** The admin socket of Ringpost; of a cluster: of its first node. */
   readonly socketPath?: string;
   /** The HTTP port of a single Ringpost node. */
   readonly httpPort?: number;

@@ -92,7 +92,7 @@ async function measure(
     ),
   );
   const measured: Measured[] = [];
-  for (const server of running) await prepare(server, common.recipients);
+  for (const server of running) await prepareChecks(server, ringpostSettings);
   for (const load of loads) {
     const name = `${load.mode}, ${load.sizeBytes / 1024} KiB, ${load.sessions} sessions`;
     progress(name);
@@ -116,13 +116,14 @@ async function measure(
   return measured;
 }
 
-/** Turns the checks on, passes greylisting, and makes sure that the server refuses a message without a signature. */
-async function prepare(
+/** Applies the settings, trains the classifier, passes greylisting, and makes sure that the server refuses a message without a signature. */
+export async function prepareChecks(
   { name, smtpPort: port, socketPath }: RunningServer,
-  recipients: readonly string[],
+  clusterSettings: Readonly<Record<string, string>>,
 ): Promise<void> {
+  const recipients = benchAddresses(1);
   if (socketPath !== undefined) {
-    for (const [key, value] of Object.entries(ringpostSettings))
+    for (const [key, value] of Object.entries(clusterSettings))
       await adminCall(socketPath, 'settings-set', { key, value });
     await trainClassifier(dirname(socketPath));
   }

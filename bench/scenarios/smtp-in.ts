@@ -204,7 +204,7 @@ function loadVerdicts(measured: readonly Measured[]): Verdict[] {
 }
 
 /** The first thing to look at: on a busy machine even medians of alternating rounds are worth little. */
-export function quietVerdict(measured: readonly { readonly median: Round }[]): Verdict {
+export function quietVerdict(measured: readonly { readonly median: Pick<Round, 'othersShare'> }[]): Verdict {
   const busiest = Math.max(...measured.map(({ median }) => median.othersShare));
   const target = targets.othersShareMax;
   return {
