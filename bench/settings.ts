@@ -94,15 +94,15 @@ export interface Settings {
 export const usage = `npm run bench -- <scenario> [flags]
   --sessions 1,10,50        concurrent SMTP sessions; cluster-scaling: per node; actors: callers
   --size 1,10,100           message size in KiB, headers included; rebalance: size of stored messages, then of other mail
-  --mode open|one-per-connection   connection mode (repeatable; default: both in smtp-in, otherwise open)
+  --mode open|one-per-connection   connection mode (repeatable; default: both in smtp-in, one-per-connection in smtp-mix, otherwise open)
   --peer postfix|bare       also load this server, in alternating rounds (repeatable); imap: dovecot
   --dav-peer NAME=URL       dav: also load this calendar home on a running server (repeatable); --messages (10000): events
-  --rounds 5                rounds per server; medians are printed (3 for cluster-scaling and failover)
+  --rounds 5                rounds per server; medians are printed (3 for cluster-scaling, failover and smtp-mix)
   --seconds 4               length of a round, after --warmup seconds (default 1)
-  --nodes 3                 smtp-in, cost, failover, actors, everyday, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
+  --nodes 3                 smtp-in, smtp-mix, cost, failover, actors, everyday, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
   --cpu-share 0.25|off      cluster-scaling, cluster-overload: CPU quota of each node, in cores (default: fits this machine)
-  --warmup-messages 5000    cost, failover (1000), cluster-scaling, cluster-overload: messages per node before the measurement
-  --compare DIR             cost, footprint, failover, cluster-scaling, cluster-overload, large-store, everyday, smtp-out: also measure the Ringpost of this checkout
+  --warmup-messages 5000    cost, failover and smtp-mix (1000), cluster-scaling, cluster-overload: messages per node before the measurement
+  --compare DIR             cost, smtp-mix, footprint, failover, cluster-scaling, cluster-overload, large-store, everyday, smtp-out: also measure the Ringpost of this checkout
   --slow-clock              cluster-scaling: emulate one core per node by slowing its clock to --cpu-share (needs faketime)
   --without-roles           cluster-scaling: skip the placed rounds
   --content random|realistic   message text in cluster-scaling, emulation-check (random); cost, failover, small-machine (realistic)
@@ -113,7 +113,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --to ADDRESS,…            with --target: the recipients; or --to-file FILE, a list or CSV file of addresses
   --from ADDRESS            with --target: the sender (default: sender@load.example)
   --metrics URL,…           with --target: the metrics of every node, for CPU per message and entries per commit
-  --recipients 100          distinct recipients (1000 for cluster-scaling); --pick round-robin|uniform
+  --recipients 100          distinct recipients (1000 for cluster-scaling, 12 for smtp-mix); --pick round-robin|uniform
   --messages 1000000        mailbox-scale, restart, imap, webmail (10000), imap-large (100000), everyday (6046): messages in the mailbox;
                             campaign (10000): recipients of the long run
   --accounts 100000         accounts-scale, account-lists, restart, rebalance (1000), many-users (300): accounts; actors: actors; groups: members; directory: people
@@ -122,7 +122,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --groups 1024             idle-groups: Raft groups, each with a replica on three nodes
   --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes;
                             campaign (1000): recipients in each round beside the peer; message-work (2000): messages per load;
-                            cost (3000), everyday (250): messages per round
+                            cost (3000), smtp-mix (600), everyday (250): messages per round
   --domains 10              smtp-out, queue-scale, campaign: number of remote domains
   --dead-mails 50000        queue-scale: messages for one domain that does not respond
   --suppressed 10000        campaign: addresses on the suppression list
@@ -326,6 +326,7 @@ const scenariosByFlag: Readonly<Record<string, readonly string[]>> = {
     'failover',
     'large-store',
     'everyday',
+    'smtp-mix',
     'smtp-out',
   ],
   target: ['cluster-scaling'],

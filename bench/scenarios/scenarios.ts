@@ -40,6 +40,7 @@ import { smallMachine } from './small-machine.ts';
 import { search, searchBurst } from './search.ts';
 import { smtpChecks } from './smtp-checks.ts';
 import { smtpIn } from './smtp-in.ts';
+import { smtpMix } from './smtp-mix.ts';
 import { smtpOut } from './smtp-out.ts';
 import { storageCpu, storageDisk } from './storage.ts';
 import { standby } from './standby.ts';
@@ -54,6 +55,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['actors', actors],
   ['smtp-in', smtpIn],
   ['smtp-checks', smtpChecks],
+  ['smtp-mix', smtpMix],
   ['rules', rules],
   ['smtp-out', smtpOut],
   ['campaign', campaign],
