@@ -28,6 +28,8 @@ declare module 'mailauth/lib/dkim/dkim-verifier.js' {
     constructor(options: { strict: true; resolver: unknown; curTime: Date; sender: string });
     strict: boolean;
     keyCache: { get(type: string, name: string): Promise<object> };
+    /** One for each canonicalisation, algorithm and `l=` value. */
+    readonly bodyHashes: ReadonlyMap<string, { update(chunk: Uint8Array): void }>;
     readonly results: readonly SignatureResult[];
     readonly arc: {
       readonly chain: unknown;
@@ -37,7 +39,6 @@ declare module 'mailauth/lib/dkim/dkim-verifier.js' {
     messageHeaders(headers: { parsed: readonly ParsedField[] }): Promise<void>;
     prepareSignature(signature: Signature): void;
     verifySignature(signature: Signature): Promise<SignatureResult>;
-    nextChunk(chunk: Buffer): Promise<void>;
     finalChunk(): Promise<void>;
   }
 }

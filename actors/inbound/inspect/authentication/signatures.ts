@@ -11,6 +11,7 @@ import {
   type Signature,
   type SignatureResult,
 } from 'mailauth/lib/dkim/dkim-verifier.js';
+import { updateBodyHash } from '../../../mail/body-hash.ts';
 import type { HeaderFields } from '../../../mail/header-fields.ts';
 import { sealedFieldsOf } from '../../../mail/sealed-fields.ts';
 import { oneClickStamp } from '../../../mail/verdict-fields.ts';
@@ -109,7 +110,8 @@ export class SignatureVerifier {
       if (from > 0) await new Promise<void>((resolve) => clock.soon(resolve));
       // Chunks end with a line, because mailauth would scan an unfinished line again with each chunk.
       const to = body.indexOf(0x0a, from + chunkBytes) + 1 || body.length;
-      await verifier.nextChunk(body.subarray(from, to));
+      const chunk = body.subarray(from, to);
+      for (const hash of verifier.bodyHashes.values()) updateBodyHash(hash, chunk);
       from = to;
     }
     await verifier.finalChunk();
