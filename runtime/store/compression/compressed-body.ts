@@ -10,7 +10,7 @@
 import { invariant } from '../../base/invariant.ts';
 import { crc32, joinedCrc32 } from '../../codec/checksum.ts';
 import { CorruptRowError } from '../../codec/row.ts';
-import { bodyChecksum, bodyHash, coveringHash, verifyBody } from '../body-hash.ts';
+import { bodyChecksum, coveringHash, verifyBody } from '../body-hash.ts';
 import { bodyHeadRow, bodyKey, chunkBytesMax } from '../body-rows.ts';
 import type { StoreOp } from '../store.ts';
 import { chunkCodec, compressChunk, decompressChunk, isWorthCompressing, savesSpace } from './chunk-codec.ts';
@@ -37,7 +37,7 @@ interface Chunk {
 
 let scratch: Buffer | undefined;
 
-/** Returns the compressed form in a buffer of its own. Returns null if the body is too large, or does not match its hash. */
+/** Returns the compressed form in a buffer of its own. Returns null if the body is too large, or the result does not match its hash. */
 export function compressBody({ hash, bytes, checksum }: CarriedBody): CarriedBody | null {
   if (bytes.length > compressedBodyBytesMax) return null;
 
@@ -52,8 +52,11 @@ export function compressBody({ hash, bytes, checksum }: CarriedBody): CarriedBod
     const stored = savesSpace(chunk, frame) ? frame : chunk;
     if (stored.buffer !== space.buffer) space.set(stored);
 
-    // Summed after it was read, so that the check below finds any change since the hash was computed.
-    const sum = crc32(chunk);
+    // Every replica gets these bytes, so the check below covers what a reader will get from them.
+    const copy = space.subarray(0, stored.length);
+    const restored = stored === chunk ? copy : decompressChunk(copy, true);
+    if (restored?.length !== chunk.length) return null;
+    const sum = crc32(restored);
     bodySum = joinedCrc32(bodySum, sum, chunk.length);
     scratch.writeUInt32LE(sum, end);
     scratch[end + 4] = stored === chunk ? 0 : chunkCodec;
@@ -61,7 +64,7 @@ export function compressBody({ hash, bytes, checksum }: CarriedBody): CarriedBod
   }
 
   const ownChecksum = bodyChecksum(hash, scratch.subarray(0, end));
-  if (coveringHash(bodySum, hash) !== checksum && bodyHash(bytes) !== hash) return null;
+  if (coveringHash(bodySum, hash) !== (checksum ?? verifyBody(hash, bytes))) return null;
 
   const compressed = Buffer.allocUnsafeSlow(end);
   scratch.copy(compressed, 0, 0, end);
