@@ -10,6 +10,7 @@
  */
 import { createHash, type KeyObject, sign } from 'node:crypto';
 import { RelaxedHash } from 'mailauth/lib/dkim/body/relaxed.js';
+import { updateBodyHash } from '../../mail/body-hash.ts';
 import type { DkimAlgorithm } from '../local-domain/protocol.ts';
 import { relaxedField, relaxedMessage, type RelaxedMessage } from './relaxed.ts';
 
@@ -53,7 +54,7 @@ export function signatures(
 
 function hashOfBody(body: Uint8Array): string {
   const hash = new RelaxedHash('sha256');
-  hash.update(body);
+  updateBodyHash(hash, Buffer.from(body.buffer, body.byteOffset, body.byteLength));
   return hash.digest('base64');
 }
 
