@@ -62,7 +62,9 @@ export function addressList(value: string): readonly string[] | null {
  */
 export function addressAfterName(value: string): string | null {
   const [, name, bracketed] = /^([^@<>;\r\n]*@[^<>,:;\r\n]*)(<[^<>]*>)\s*$/.exec(unfolded(value)) ?? [];
-  return name === undefined ? null : (addressList(`${name.replaceAll(/[@,:]/g, ' ')}${bracketed}`)?.[0] ?? null);
+  // Parsers disagree on whether a comment or a quoted string can start inside square brackets.
+  if (name === undefined || /\[[^\]]*[("]/.test(name)) return null;
+  return addressList(`${name.replaceAll(/[@,:]/g, ' ')}${bracketed}`)?.[0] ?? null;
 }
 
 /** RFC 5322 §2.2.3. A field may also be folded inside a quoted string (§3.2.4). */

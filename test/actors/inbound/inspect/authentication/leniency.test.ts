@@ -108,4 +108,5 @@ void test('leniency: IMAP shows no other address than the one after a name with 
     assert.deepEqual(shown, [addressAfterName(value)]);
   });
   await fc.assert(agrees, { numRuns: 300 });
+  assert.equal(addressAfterName('[(](ceo@bank.example) <a@shop.example>'), null);
 });
