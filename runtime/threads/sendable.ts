@@ -46,7 +46,8 @@ function sendableArray(values: readonly unknown[], depth: number): readonly unkn
 
 function sendableObject(value: Record<string, unknown>, depth: number): Record<string, unknown> {
   let copy: Record<string, unknown> | undefined;
-  for (const key in value) {
+  // In a for-in loop, V8 would discard the optimised code for each new shape, again and again.
+  for (const key of Object.keys(value)) {
     const before = value[key];
     const after = sendable(before, depth + 1);
     if (after === before) continue;
