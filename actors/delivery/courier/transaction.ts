@@ -13,7 +13,6 @@
 import type { Job, RecipientResult } from '../delivery-domain/protocol.ts';
 import { isInternational, isSendable, mailLine, rcptLine } from './command-lines.ts';
 import type { CourierLimits } from './limits.ts';
-import { LineLimit } from './line-limit.ts';
 import type { MailContent } from './mail-content.ts';
 import { isPositive, noReply, type Reply, resultOf } from './reply.ts';
 import type { Session } from './session.ts';
@@ -162,12 +161,10 @@ export class Transaction {
   async #send({ confirm, dotGoesOut, unreadable }: TransactionCallbacks, replyCount: number): Promise<DataEnd> {
     const session = this.#session;
     const wire = new WireBytes(!this.#isChunked);
-    const lineLimit = new LineLimit();
-    const onWire = (piece: Uint8Array): Uint8Array => wire.next(lineLimit.next(piece));
     const isStreamed = this.#content.sizeBytes > this.#limits.pieceBytes;
     if (isStreamed) {
       try {
-        await this.#stream(onWire);
+        await this.#stream(wire);
       } catch (error) {
         unreadable(error);
         return this.#brokenOff(noReply('4.3.0', 'the stored message could not be read'));
@@ -176,7 +173,7 @@ export class Transaction {
     }
     if (!(await confirm())) return this.#brokenOff(noReply('4.3.0', calledBack));
     if (session.endedBy !== null) return this.#cutShort();
-    const rest = isStreamed ? [] : [...(this.#content.pieces() as Iterable<Uint8Array>)].map(onWire);
+    const rest = isStreamed ? [] : [...(this.#content.pieces() as Iterable<Uint8Array>)].map((piece) => wire.next(piece));
     const end = wire.end();
     session.cork();
     if (this.#isChunked) session.write(`BDAT ${rest.reduce((sum, { length }) => sum + length, end.length)} LAST\r\n`);
@@ -207,13 +204,13 @@ export class Transaction {
   }
 
   /** Writes a large message without its final dot. Returns when every chunk is answered, or the session is over. */
-  async #stream(onWire: (piece: Uint8Array) => Uint8Array): Promise<void> {
+  async #stream(wire: WireBytes): Promise<void> {
     const session = this.#session;
     const { blockBytes, blockMsMax, dotMsMax } = this.#limits;
     let answered: Promise<void> | null = null;
     session.isSendingChunks = this.#isChunked;
     for await (const piece of this.#content.pieces()) {
-      const bytes = onWire(piece);
+      const bytes = wire.next(piece);
       // Servers may refuse an empty chunk that is not the last.
       if (this.#isChunked && bytes.length > 0) {
         const msMax = Math.ceil(bytes.length / blockBytes) * blockMsMax + dotMsMax;

@@ -2,28 +2,53 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { LineLimit } from '../../../../actors/delivery/courier/line-limit.ts';
+import { WireBytes } from '../../../../actors/delivery/courier/wire-bytes.ts';
 import { courierWorld } from '../../../support/courier-world.ts';
 import { until } from '../../../support/smtp-until.ts';
 
+function wireOf(pieces: readonly string[]): string {
+  const wire = new WireBytes();
+  return pieces.map((piece) => Buffer.from(wire.next(Buffer.from(piece))).toString()).join('') + wire.end();
+}
+
+/** The same, line by line. */
+function expected(text: string): string {
+  const lines = text.split(/\r\n|\r|\n/);
+  if (lines.at(-1) === '') lines.pop();
+  const broken = lines.map((line) => line.slice(0, 1) + (line.slice(1).match(/.{1,997}/g) ?? []).join('\r\n '));
+  return broken.map((line) => `${line.startsWith('.') ? '.' : ''}${line}\r\n`).join('');
+}
+
 void test('only long lines are broken, however the pieces are cut', async () => {
-  const bits = fc.constantFrom('a', '\r', '\n', '\r\n', 'a'.repeat(499), 'a'.repeat(997), 'a'.repeat(2_500));
+  const runs = [1, 7, 499, 997, 2_500].map((length) => 'a'.repeat(length));
+  const bits = fc.constantFrom('.', '\r', '\n', '\r\n', ...runs);
   await fc.assert(
-    fc.property(fc.array(fc.array(bits, { maxLength: 4 }).map((each) => each.join(''))), (pieces) => {
-      const limit = new LineLimit();
-      const out = pieces.map((piece) => Buffer.from(limit.next(Buffer.from(piece))).toString()).join('');
-      const expected = pieces.join('').replace(
-        /a{999,}/g,
-        (line) =>
-          `a${line
-            .slice(1)
-            .match(/a{1,997}/g)!
-            .join('\r\n ')}`,
-      );
-      assert.equal(out, expected);
+    fc.property(fc.array(fc.array(bits, { maxLength: 8 }).map((each) => each.join(''))), (pieces) => {
+      assert.equal(wireOf(pieces), expected(pieces.join('')));
     }),
-    { numRuns: 500 },
+    { numRuns: 1_000 },
   );
+});
+
+void test('the limit is exact wherever a line starts in a block', () => {
+  for (let before = 0; before < 100; before++) {
+    for (const length of [997, 998, 999, 1_995, 1_996]) {
+      const text = `${'a'.repeat(before)}\r\n${'b'.repeat(length)}\r\n${'c'.repeat(100)}\r\n`;
+      assert.equal(wireOf([text]), expected(text), `${length} bytes after ${before}`);
+    }
+  }
+});
+
+void test('a piece may start with a break, and a line may be longer than one scan', () => {
+  for (const pieces of [['a'.repeat(998), 'a'], ['a'.repeat(998), `a${'\n'.repeat(50)}`], ['a'.repeat(600_000)]]) {
+    assert.equal(wireOf(pieces), expected(pieces.join('')));
+  }
+});
+
+void test('lines are broken only before signed content, whose dots are still doubled', () => {
+  const header = `X-Long: ${'a'.repeat(1_000)}\r\nContent-Type: multipart/signed\r\n\r\n`;
+  const line = `${'b'.repeat(300_000)}\r\n`;
+  assert.equal(wireOf([header, `${line}.${line}`, line]), `${expected(header)}${line}..${line}${line}`);
 });
 
 void test('the courier breaks a long line, and does not count a doubled dot', async (t) => {
