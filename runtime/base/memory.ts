@@ -46,3 +46,10 @@ export function countPassingBytes(bytes: number): void {
   passedBytes = 0;
   globalThis.gc?.({ type: 'minor', execution: 'sync' });
 }
+
+/** Frees a buffer that `countPassingBytes` has counted, so that it brings no collection closer. See `freeBytes`. */
+export function freePassingBytes(bytes: Uint8Array): void {
+  const { byteLength } = bytes;
+  freeBytes(bytes);
+  passedBytes = Math.max(0, passedBytes - (byteLength - bytes.byteLength));
+}

@@ -9,6 +9,7 @@ import type { Actors } from '../actor/actor.ts';
 export interface CoreApi extends Actors {
   /**
    * The bytes of a stored body, or of a part of it. Ranges of up to 64 KiB that are requested together share one call.
+   * A result that fills its buffer belongs to the caller, which may free it.
    * @param client on whose behalf it is read. Clients share the disk in turn, and `background` also yields to other calls.
    * @throws {OperationError} `bodyMissing` (not transient), `bodyDamaged`
    */

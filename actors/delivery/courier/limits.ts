@@ -66,7 +66,10 @@ export interface CourierLimits extends DnsLimits {
   /** Further time for a reply when its timeout fired late, because the process was paused or starved. */
   readonly afterPauseMsMax: number;
 
-  /** A body up to this is read at once; a larger one in pieces of this, each when the one before is on its way. */
+  /**
+   * A body up to this size is read at once, and a larger one in pieces of this size. It is four chunks of the store, so no chunk is
+   * decoded twice, and below the 256 KiB from which the C library maps new pages for every buffer.
+   */
   readonly pieceBytes: number;
 
   /** A dialogue without any reply of the server for so long counts as silent. */
@@ -119,7 +122,7 @@ export const courierLimits: CourierLimits = {
   lastReportMsMax: 1_500,
   afterPauseMsMax: 30 * second,
 
-  pieceBytes: 256 * 1024,
+  pieceBytes: 255 * 1024,
 
   silentMs: 3 * second,
   silentShare: 0.5,

@@ -1,14 +1,16 @@
 /**
  * Reads the prefix and body of an outbound message: at once if it is small, otherwise in pieces.
  *
- * It holds at most two pieces of a large body at a time.
+ * It holds the start of a large body, and at most two further pieces at a time.
  */
+import { awaitedLater } from '../../../runtime/base/concurrency.ts';
+import { freePassingBytes } from '../../../runtime/base/memory.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Job } from '../delivery-domain/protocol.ts';
 import { signatureLines } from '../../directory/dkim/sign.ts';
 import { headerBytesMax, headerFields } from '../../mail/header-fields.ts';
 import { asciiHeader } from './ascii-header.ts';
-import { has8Bit } from './wire-bytes.ts';
+import { has8Bit, keptStartBytes } from './wire-bytes.ts';
 
 export interface MailContent {
   readonly sizeBytes: number;
@@ -20,6 +22,10 @@ export interface MailContent {
   readonly prefix: Uint8Array;
   /** Yields the prefix or its replacement, then the body. @throws {OperationError} when the body cannot be read */
   pieces(prefix?: Uint8Array): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  /** Frees the piece that was yielded last, if it is not needed again. No socket may still hold it. */
+  freePiece(): void;
+  /** Frees what is left of the body when the attempt is over. No socket may still hold any of it. */
+  free(): void;
 }
 
 /** @throws {OperationError} when the body cannot be read */
@@ -88,29 +94,43 @@ async function contentOf(
 ): Promise<MailContent> {
   const sizeBytes = prefix.byteLength + body.sizeBytes - from;
   if (body.sizeBytes - from <= pieceBytes) {
-    const bytes = (await core.readBody(body.hash)).subarray(from);
+    const stored = await core.readBody(body.hash);
+    const bytes = stored.subarray(from);
     return {
       sizeBytes,
       has8Bit: has8Bit(bytes) || has8Bit(prefix),
       hasUtf8Header: false,
       prefix,
       pieces: (first = prefix) => [first, bytes],
+      freePiece: () => {},
+      free: () => freePassingBytes(stored),
     };
   }
+
+  /** The pieces that `WireBytes` may search until the message ends. */
+  const start: Uint8Array[] = [];
+  let latest: Uint8Array | null = null;
   async function* pieces(first = prefix): AsyncGenerator<Uint8Array> {
+    latest = null;
     yield first;
-    const read = (offset: number): Promise<Uint8Array> => {
-      const bytes = core.readBody(body.hash, { offset, length: Math.min(pieceBytes, body.sizeBytes - offset) });
-      // Waited for only when it is wanted: until then a failure is nobody's.
-      bytes.catch(() => {});
-      return bytes;
-    };
+    const endOf = (offset: number): number => Math.min(body.sizeBytes, offset - (offset % pieceBytes) + pieceBytes);
+    const read = (offset: number): Promise<Uint8Array> =>
+      awaitedLater(core.readBody(body.hash, { offset, length: endOf(offset) - offset }));
     let next = read(from);
-    for (let offset = from; offset < body.sizeBytes; offset += pieceBytes) {
+    for (let offset = from; offset < body.sizeBytes; offset = endOf(offset)) {
       const piece = await next;
-      if (offset + pieceBytes < body.sizeBytes) next = read(offset + pieceBytes);
+      if (endOf(offset) < body.sizeBytes) next = read(endOf(offset));
+      if (offset - from < keptStartBytes) start.push(piece);
+      else latest = piece;
       yield piece;
     }
   }
-  return { sizeBytes, has8Bit: true, hasUtf8Header: false, prefix, pieces };
+  const freePiece = (): void => {
+    if (latest !== null) freePassingBytes(latest);
+  };
+  const free = (): void => {
+    freePiece();
+    for (const piece of start.splice(0)) freePassingBytes(piece);
+  };
+  return { sizeBytes, has8Bit: true, hasUtf8Header: false, prefix, pieces, freePiece, free };
 }

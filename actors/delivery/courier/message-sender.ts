@@ -77,6 +77,8 @@ export class MessageSender {
   #hasSentDot = false;
   /** The queue did not allow the dot of the current message. */
   #isTakenBack = false;
+  /** A socket may still read from the body of the current message. */
+  #isBodyInUse = false;
   /** When the current connection attempt began. */
   #openingSinceMs: number | null = null;
   #stop: Reply | null = null;
@@ -128,6 +130,7 @@ export class MessageSender {
     const startMs = this.#context.clock.monotonicMs();
     this.#hasSentDot = false;
     this.#isTakenBack = false;
+    this.#isBodyInUse = false;
     // The queue would put a message in doubt whose dot is sent at the very end of its lease.
     this.#late = this.#leases.hasTime(job) ? null : notBegun;
     const cancel = this.#leases.watch(job, () => {
@@ -136,6 +139,8 @@ export class MessageSender {
     });
     const result = await this.#sendOne(job, startMs);
     cancel();
+    // A body outlives the young generation, so left to V8 it would cost a full collection every few hundred messages.
+    if (!this.#isBodyInUse) this.#contents.ready(job)?.free();
     this.#contents.drop(job);
     this.mailsOfConnection++;
     const isHandedBack = !this.#hasSentDot && (this.#stop === stopping || this.#isTakenBack);
@@ -197,7 +202,7 @@ export class MessageSender {
       const offered = await this.#contentFor(session, job, content);
       if (offered === null) return uniformResult(job, 'deferred', unreadable, place());
       const transaction = isBegun ? begun.transaction : this.#transaction(session, job, offered);
-      const end = await this.#complete(transaction, job, () => this.#beginNext(session, job));
+      const end = await this.#complete(session, transaction, job, () => this.#beginNext(session, job));
       if (!end.isUntouched) {
         this.#isCutOff = false;
         this.#learn(session, end.results);
@@ -222,7 +227,12 @@ export class MessageSender {
     return new Transaction(session, job, offered, limits, isChunked);
   }
 
-  async #complete(transaction: Transaction, job: Job, behindDot?: () => void): Promise<TransactionEnd> {
+  async #complete(
+    session: Session,
+    transaction: Transaction,
+    job: Job,
+    behindDot?: () => void,
+  ): Promise<TransactionEnd> {
     const end = await transaction.finish({
       confirm: async () => {
         const answer = await this.#callbacks.requestDot(job);
@@ -237,6 +247,7 @@ export class MessageSender {
       unreadable: (error) => this.#callbacks.unreadable(job, error),
     });
     this.#isDotOut = false;
+    this.#isBodyInUse ||= session.hasUnsentBytes;
     return end;
   }
 
@@ -263,7 +274,7 @@ export class MessageSender {
       if (!(session instanceof Session)) break;
       const offered = await this.#contentFor(session, job, content);
       if (offered === null) break;
-      const end = await this.#complete(this.#transaction(session, rest, offered), job);
+      const end = await this.#complete(session, this.#transaction(session, rest, offered), job);
       result = afterFallback(result, attemptResult(job, end.results, this.#placeSince(startMs)));
       this.#learn(session, end.results);
       if (end.isAborted) break;

@@ -107,6 +107,11 @@ export class Session {
     return this.#end;
   }
 
+  /** True while the socket still reads from buffers that were written to it. A server can reply before it has read them. */
+  get hasUnsentBytes(): boolean {
+    return this.#socket.writableLength > 0;
+  }
+
   /** Since when a reply is waited for without a word; null: none is. */
   get waitsSinceMs(): number | null {
     return this.#expected.length === 0 || this.isSendingChunks ? null : this.#heardMs;

@@ -173,7 +173,9 @@ export class Transaction {
     }
     if (!(await confirm())) return this.#brokenOff(noReply('4.3.0', calledBack));
     if (session.endedBy !== null) return this.#cutShort();
-    const rest = isStreamed ? [] : [...(this.#content.pieces() as Iterable<Uint8Array>)].map((piece) => wire.next(piece));
+    const rest = isStreamed
+      ? []
+      : [...(this.#content.pieces() as Iterable<Uint8Array>)].map((piece) => wire.next(piece));
     const end = wire.end();
     session.cork();
     if (this.#isChunked) session.write(`BDAT ${rest.reduce((sum, { length }) => sum + length, end.length)} LAST\r\n`);
@@ -217,6 +219,7 @@ export class Transaction {
         answered = session.command(`BDAT ${bytes.length}`, msMax).then((reply) => this.#takeChunkReply(reply));
       }
       await this.#writeBlocks(bytes);
+      if (!session.hasUnsentBytes) this.#content.freePiece();
       if (!session.extensions.pipelining) await answered;
       if (session.endedBy !== null) break;
     }
