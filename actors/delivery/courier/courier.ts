@@ -372,6 +372,7 @@ class Courier implements CourierHandle {
         permits.noteHost(dialogue.host);
         return this.#desk.keepAlive(begun);
       },
+      hasLoans: () => permits.loans.length > 0,
       reported: () => this.#progressed(),
       renew: (held, leaseMs) => this.#desk.renew(begun, held, leaseMs),
       settle: async (job, result) => {

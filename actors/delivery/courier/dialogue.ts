@@ -18,6 +18,8 @@ export interface DialogueCallbacks extends Omit<SenderCallbacks, 'waiting'> {
   readonly renew: LeaseOptions['renew'];
   /** Returns false when the queue has closed the dialogue. Never throws. */
   readonly keepAlive: () => Promise<boolean>;
+  /** True while the dialogue shares the limits of a site, which needs `keepAlive` too. */
+  readonly hasLoans: () => boolean;
   /** Returns when the queue has accepted the results; null when the courier gave up. */
   readonly finish: (results: readonly AttemptResult[], mailsMax: number) => Promise<Work | null>;
   /** False when the courier is stopping, or other domains are waiting for the connection. */
@@ -45,6 +47,8 @@ export class Dialogue {
   #cancelTell: (() => void) | null = null;
   /** Null when the dialogue is over. */
   #cancelKeepAlive: (() => void) | null = null;
+  /** When the last `finish` was sent that kept the dialogue open. The queue counts it like `keepAlive`. */
+  #renewedMs = -Infinity;
   #isClosedThere = false;
   #isHandingBack = false;
   #mails = 0;
@@ -134,6 +138,9 @@ export class Dialogue {
 
   async #keepAlive(): Promise<void> {
     const { clock, limits } = this.#context;
+    const leftMs = this.#renewedMs + limits.keepAliveMs - clock.monotonicMs();
+    if (leftMs > 0 && !this.#callbacks.hasLoans()) return this.#keepAliveIn(leftMs);
+
     const nextMs = clock.monotonicMs() + limits.keepAliveMs;
     const isOpen = await this.#callbacks.keepAlive();
     if (this.#cancelKeepAlive === null) return;
@@ -198,10 +205,12 @@ export class Dialogue {
   async #finish(mailsMax: number): Promise<readonly Job[]> {
     const results = this.#results;
     this.#results = [];
+    const sentMs = this.#context.clock.monotonicMs();
     const work = await this.#callbacks.finish(results, mailsMax);
     for (const { attemptId } of results) this.#openDots.delete(attemptId);
     this.#callbacks.reported();
     if (work === null || work.dialogue === null) this.#isClosedThere = true;
+    else this.#renewedMs = sentMs;
     return work?.jobs ?? [];
   }
 }

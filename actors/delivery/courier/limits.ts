@@ -59,7 +59,7 @@ export interface CourierLimits extends DnsLimits {
   readonly repeatMsMax: number;
   /** How long the request to send a final dot is repeated while the queue does not answer. Then the message is handed back. */
   readonly confirmMsMax: number;
-  /** Interval of `keepAlive`. The queue allows four seconds of silence. */
+  /** The longest time between two `keepAlive` or `finish` commands. The queue allows four seconds of silence. */
   readonly keepAliveMs: number;
   /** At shutdown, the time for reports to the queue after the last reply. Messages that were not handed back by then are fenced. */
   readonly lastReportMsMax: number;

@@ -1,9 +1,9 @@
 /**
  * The open dialogues of a queue: their connection slots, and the detection of couriers that are gone.
  *
- * A courier that records dots also sends `keepAlive` every second. Its dialogue lapses when these stop. The queue then announces
- * work, and the next request from another courier frees the slot and fences the attempts that have no dot record. An attempt with
- * the record keeps its lease, because its courier may only be paused or cut off.
+ * A courier that records dots also sends `keepAlive` or `finish` every second. Its dialogue lapses when these stop. The queue then
+ * announces work, and the next request from another courier frees the slot and fences the attempts that have no dot record. An attempt
+ * with the record keeps its lease, because its courier may only be paused or cut off.
  *
  * A slow courier is not fenced again and again: its own requests fence it only after a much longer time, and each fence of a
  * message doubles the time after which its next dialogue lapses.

@@ -92,6 +92,33 @@ void test('a dialogue that the queue has closed ends without waiting for its ser
   await until(() => core.attemptOf(job)?.recipients.length === 0);
 });
 
+for (const [queue, keepAlives] of [
+  ['there.example', 0],
+  ['there.example/2', 2],
+] as const) {
+  void test(`a finish in ${queue} postpones keepAlive unless a site needs it`, async (t) => {
+    const { core, clock, dotSent, answer } = await heldWorld(t);
+    const { mock } = t.mock.method(core, 'isOpen');
+    const send = () => core.mail(queue, { to: 'bob@there.example' });
+    const halfMs = courierLimits.keepAliveMs / 2;
+    core.dialoguesMax = 1;
+    send();
+    await dotSent();
+    const second = send();
+    clock.advance(halfMs);
+    answer();
+    await dotSent();
+
+    clock.advance(halfMs);
+    await loopTurns(20);
+    assert.equal(mock.callCount(), keepAlives);
+    clock.advance(halfMs);
+    await until(() => mock.callCount() > 0);
+    answer();
+    await until(() => core.resultOf(second)?.outcome === 'delivered');
+  });
+}
+
 void test('under an older leader, only the jobs of an older leader are sent without a dot record', async (t) => {
   const { core, remote } = await courierWorld(t);
   const server = await remote('there.example');
