@@ -43,7 +43,7 @@ const contents = fc
   })
   .map((pieces) => Buffer.concat(pieces.map(([bytes, isText, n]) => (isText ? textOf : noiseOf)(bytes, n))));
 
-void test('compressed body: it gives back the bytes, and the head row of the original', () => {
+void test('compressed body: it gives back the bytes, and the head row of the original', async () => {
   const property = fc.property(contents, (bytes) => {
     const body = bodyOf(bytes);
     const compressed = compressBody(body)!;
@@ -53,14 +53,14 @@ void test('compressed body: it gives back the bytes, and the head row of the ori
     assert.ok(bytes.equals(originalBytes(compressed)));
     assert.deepEqual(compressedBodyOps(body.hash, 7, compressed.bytes)[0], bodyOps(body.hash, 7, bytes)[0]);
   });
-  fc.assert(property, seeded);
+  await fc.assert(property, seeded);
 });
 
-void test('compressed body: the sums of its chunks add up to that of the body', () => {
+void test('compressed body: the sums of its chunks add up to that of the body', async () => {
   const property = fc.property(contents, contents, (some, other) => {
     assert.equal(joinedCrc32(crc32(some), crc32(other), other.length), crc32(Buffer.concat([some, other])));
   });
-  fc.assert(property, seeded);
+  await fc.assert(property, seeded);
 });
 
 void test('compressed body: a large body, and one that has changed since it was hashed, are not compressed', () => {
@@ -74,7 +74,7 @@ void test('compressed body: a large body, and one that has changed since it was 
   assert.equal(compressBody({ ...body, checksum: null }), null);
 });
 
-void test('compressed body: a changed one is refused, and with a new checksum it never yields other bytes', () => {
+void test('compressed body: a changed one is refused, and with a new checksum it never yields other bytes', async () => {
   const property = fc.property(contents, fc.nat(), fc.nat(15), fc.boolean(), (bytes, place, small, isCut) => {
     const compressed = compressBody(bodyOf(bytes))!;
     const at = (small < 11 ? small : place) % compressed.bytes.length;
@@ -89,7 +89,7 @@ void test('compressed body: a changed one is refused, and with a new checksum it
       if (!(error instanceof CorruptRowError)) throw error;
     }
   });
-  fc.assert(property, { ...seeded, numRuns: 200 });
+  await fc.assert(property, { ...seeded, numRuns: 200 });
 });
 
 /** Its clock starts no checkpoint, so a copy of the files is what a power loss leaves. */
