@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import * as fc from 'fast-check';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { nodeId } from '../../../../runtime/base/ids.ts';
@@ -93,14 +93,18 @@ void test('compressed body: a changed one is refused, and with a new checksum it
 });
 
 /** Its clock starts no checkpoint, so a copy of the files is what a power loss leaves. */
-async function open(path: string, options: Partial<NodeStoreOptions> = {}) {
+async function open(t: TestContext, path: string, options: Partial<NodeStoreOptions> = {}) {
   const create = () => ({ clusterId: 'c1', nodeId: nodeId('n1'), shardCount: 16 });
   const directory = openDataDirectory({ path, clock: systemClock, create });
   makeJournal(directory.journalPath, 1);
   const fatal = (error: unknown): void => assert.fail(String(error));
   const parts = await openNodeStore(directory, { clock: new LoopClock(), random: systemRandom, fatal, ...options });
   directory.confirmStore();
-  return { ...parts, directory, close: () => parts.tree.close().then(() => directory.close()) };
+
+  let closed: Promise<void> | undefined;
+  const close = (): Promise<void> => (closed ??= parts.tree.close().then(() => directory.close()));
+  t.after(close);
+  return { ...parts, directory, close };
 }
 
 const mixed = bodyOf(Buffer.concat([textOf(chunkBytesMax), noiseOf(chunkBytesMax, 2), textOf(5_000)]));
@@ -113,7 +117,7 @@ for (const storeKey of [undefined, newKey('test')]) {
 
   void test(`compressed body: ${kind} store reads it from the journal, after a power loss and from the tree`, async (t) => {
     const path = directoryOf(t);
-    const store = await open(path, { storeKey });
+    const store = await open(t, path, { storeKey });
     assert.equal(store.tree.takesCompressed(), true);
     await store.tree.write(mixedOps);
     assert.ok(store.tree.stats().sizeBytes - store.framed.stats().sizeBytes < chunkBytesMax + 2_000);
@@ -121,7 +125,7 @@ for (const storeKey of [undefined, newKey('test')]) {
     cpSync(path, crashed, { recursive: true });
 
     // Turning compression off must not hide what the journal already has.
-    for (const each of [store, await open(crashed, { storeKey, compresses: false })]) {
+    for (const each of [store, await open(t, crashed, { storeKey, compresses: false })]) {
       assert.deepEqual(readBody(each.tree, mixed.hash), mixed.bytes);
       assert.deepEqual(chunksIn(each), mixed.bytes);
       await each.tree.checkpoint();
@@ -134,7 +138,7 @@ for (const storeKey of [undefined, newKey('test')]) {
 }
 
 void test('compressed body: a repair in the journal replaces its chunks with original ones', async (t) => {
-  const store = await open(directoryOf(t));
+  const store = await open(t, directoryOf(t));
   await store.tree.write(mixedOps);
   await store.tree.write(bodyOps(mixed.hash, 1, mixed.bytes));
 
@@ -146,15 +150,15 @@ void test('compressed body: a repair in the journal replaces its chunks with ori
 
 void test('compressed body: data format 3 becomes 4 before the journal has one, and only then', async (t) => {
   const path = directoryOf(t);
-  await (await open(path)).close();
+  await (await open(t, path)).close();
   const header = join(path, 'ringpost-data.json');
   writeFileSync(header, readFileSync(header, 'utf8').replace(/"formatVersion": \d+/, '"formatVersion": 3'));
 
-  const off = await open(path, { compresses: false });
+  const off = await open(t, path, { compresses: false });
   assert.equal(off.tree.takesCompressed(), false);
   await off.close();
 
-  const store = await open(path);
+  const store = await open(t, path);
   await store.tree.write(bodyOps(mixed.hash, 1, mixed.bytes));
   assert.equal(readDataHeader(path).formatVersion, 3);
   assert.ok(journalPaths(store.directory.journalPath).some((file) => readFileSync(file).includes(textOf(5_000))));
@@ -170,7 +174,7 @@ void test('compressed body: data format 3 becomes 4 before the journal has one, 
 void test('compressed body: a store without frames takes none', async (t) => {
   const path = directoryOf(t);
   await writeFormat2(path);
-  const store = await open(path);
+  const store = await open(t, path);
 
   assert.equal(store.tree.takesCompressed(), false);
   assert.equal(readDataHeader(path).formatVersion, 2);
