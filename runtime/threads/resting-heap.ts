@@ -50,6 +50,8 @@ export interface RestingHeapOptions {
    * usual, because a collection also discards optimised code.
    */
   readonly collectsEarly?: boolean;
+  /** True if load usually comes in bursts, so that the thread need not lose its code once to learn that. */
+  readonly expectsBursts?: boolean;
   readonly heap?: Heap;
 }
 
@@ -88,6 +90,7 @@ export class RestingHeap {
   readonly #clock: Clock;
   readonly #workingBytesMax: number;
   readonly #isCore: boolean;
+  readonly #expectsBursts: boolean;
   readonly #stopWatching: () => void;
   #cancel: () => void;
   #checks = 0;
@@ -113,6 +116,7 @@ export class RestingHeap {
     this.#heap = heap;
     this.#workingBytesMax = workingBytesMax;
     this.#isCore = isCore;
+    this.#expectsBursts = options.expectsBursts === true;
     this.#stopWatching = watchMemoryPressure(clock, memoryLimitBytes(), isCore ? () => heap.trim() : null);
     this.#cancel = clock.after(checkMs, () => this.#check());
   }
@@ -137,7 +141,8 @@ export class RestingHeap {
 
     const { check, cpuMs, wasWarm } = this.#collected;
     const isWarm = this.#heap.cpuMs() - cpuMs >= coldCpuMsMax;
-    this.#isBursty ||= wasWarm && isWarm && this.#checks - check <= burstyRestChecks - restChecks;
+    const isSoonAfter = wasWarm && this.#checks - check <= burstyRestChecks - restChecks;
+    this.#isBursty ||= isWarm && (isSoonAfter || this.#expectsBursts);
     this.#restingChecks = isResting ? this.#restingChecks + 1 : 0;
     const hasRested = this.#restingChecks > (this.#isBursty ? burstyRestChecks - restChecks : 0);
 

@@ -40,7 +40,7 @@ export interface WorkerSeed {
  */
 export function runEdgeWorker<Config>(
   begin: (core: CoreApi, config: Config, name: string, inherited: unknown) => Promise<EdgeControl>,
-  heap: Pick<RestingHeapOptions, 'workingBytesMax'> = {},
+  heap: Pick<RestingHeapOptions, 'workingBytesMax' | 'expectsBursts'> = {},
 ): void {
   const { name, core: port, control: controlPort, permits, heap: givenHeap } = workerData as WorkerSeed;
   borrowPermits(permits);

@@ -2,6 +2,8 @@
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
+import type { EdgeControl } from '../../../runtime/threads/control-channel.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
 import { mailEventLogOf } from '../../operations/mail-log/edge-log.ts';
@@ -42,7 +44,7 @@ function settingsOf(all: SettingsAnswers['all']): Partial<SmtpSettings> {
   };
 }
 
-runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
+async function begin(core: CoreApi, config: SmtpWorkerConfig, name: string): Promise<EdgeControl> {
   const edge = await startSmtpEdge({
     core,
     listeners: config.listeners,
@@ -71,4 +73,6 @@ runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
     stats: () => Promise.resolve(flatStats(edge.stats())),
     reloadCertificate: (pem) => Promise.resolve(edge.reloadCertificate(pem)),
   };
-});
+}
+
+runEdgeWorker(begin, { expectsBursts: true });

@@ -15,7 +15,13 @@ import { FakeClock } from '../../support/fake-clock.ts';
 const mebibyte = 1024 * 1024;
 const checkMs = 1_000;
 
-function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore = false, collectsEarly = false } = {}) {
+function world({
+  liveMib = 20,
+  workingMibMax = Number.POSITIVE_INFINITY,
+  isCore = false,
+  collectsEarly = false,
+  expectsBursts = false,
+} = {}) {
   const clock = new FakeClock();
   const is = {
     used: 90 * mebibyte,
@@ -31,6 +37,7 @@ function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore 
     workingBytesMax: workingMibMax * mebibyte,
     isCore,
     collectsEarly,
+    expectsBursts,
     heap: {
       used: () => is.used,
       committed: () => is.committed,
@@ -88,6 +95,19 @@ void test('a thread whose load returns soon after a collection keeps its code un
   pass(10, 6);
   pass(15, 0);
   assert.equal(is.collections, 3, 'a burst after a long pause is followed by the usual rest');
+});
+
+void test('a thread that expects bursts rests for a minute after its first one, but not after its start', () => {
+  const { is, pass } = world({ expectsBursts: true });
+  pass(15, 0);
+  assert.equal(is.collections, 1);
+
+  pass(100, 0);
+  pass(10, 6);
+  pass(59, 0);
+  assert.equal(is.collections, 1);
+  pass(1, 0);
+  assert.equal(is.collections, 2);
 });
 
 void test('a short periodic task does not prevent a rest', () => {
