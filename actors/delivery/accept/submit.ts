@@ -4,11 +4,11 @@
  * Either all recipients get it or none does. A resend with the same sender, Message-ID and bytes is accepted once. Callers
  * check the sender's rights, complete the header (`mail/complete-header.ts`) and apply their protocol's limits.
  */
-import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { AskOptions, Principal } from '../../../runtime/actor/actor.ts';
 import { OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
+import { hashBody } from '../../../runtime/store/body-hash.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { endAfter, type Span } from '../../../runtime/observe/tracing/span.ts';
 import { tracer } from '../../../runtime/observe/tracing/tracer.ts';
@@ -102,6 +102,8 @@ export interface Resolved {
   readonly routed: readonly RoutedRecipient[];
   /** SHA-256 of `bytes` in base64url, where it is known. */
   readonly bodyHash?: string;
+  /** From the `hashBody` that gave `bodyHash`, and ignored without it. */
+  readonly bodyChecksum?: number | undefined;
   /** Of `bytes`, where they are known. */
   readonly header?: HeaderFacts;
   readonly authors?: Authors;
@@ -156,12 +158,12 @@ export async function submitResolved(
   const { bytes: given, reversePath, submitter, dsn, smtpUtf8, sentCopy, stream = null, tags = [] } = submission;
   const tracking = (await tracker?.trackingOf(submission)) ?? null;
   const nowMs = clock.nowMs();
-  const givenKey = bodyHash ?? hash('sha256', given, 'base64url');
+  const hashed = bodyHash === undefined ? hashBody(given) : { hash: bodyHash, checksum: resolved.bodyChecksum ?? null };
   // Before signing: a server that broke the lines later would break the signature too.
   const bytes = named.some(({ remote, groups }) => remote.length > 0 || groups !== undefined)
     ? withSendableLines(given)
     : given;
-  const bodyKey = bytes === given ? givenKey : hash('sha256', bytes, 'base64url');
+  const { hash: bodyKey, checksum } = bytes === given ? hashed : hashBody(bytes);
   const message: IncomingMessage = {
     mailId: submission.mailId ?? timeOrderedId(nowMs, random),
     body: { hash: bodyKey, sizeBytes: bytes.length },
@@ -196,8 +198,8 @@ export async function submitResolved(
     context,
     {
       message,
-      contentHash: submission.contentHash ?? givenKey,
-      body: { hash: bodyKey, bytes },
+      contentHash: submission.contentHash ?? hashed.hash,
+      body: { hash: bodyKey, bytes, checksum },
       unmaskedBytes: submission === scanned.submission ? undefined : scanned.submission.bytes,
       dsn,
       smtpUtf8,

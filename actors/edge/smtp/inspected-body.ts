@@ -1,5 +1,5 @@
 /** Determines the bytes to store after the inspectors have run, and keeps a changed message within the limits. */
-import { hash } from 'node:crypto';
+import { hashBody } from '../../../runtime/store/body-hash.ts';
 import type { Assessment } from '../../inbound/inspect/assessment.ts';
 import { withForeignSpamFieldsRenamed } from '../../inbound/inspect/foreign-spam-fields.ts';
 import type { BodyCollector, CollectedBody } from '../listener/body-collector.ts';
@@ -28,5 +28,5 @@ export function inspectedBody(
 function bodyOf(changed: Uint8Array<ArrayBuffer>): CollectedBody {
   // The buffer is transferred to the core thread, so it must hold nothing else.
   const bytes = changed.length === changed.buffer.byteLength ? changed : new Uint8Array(changed);
-  return { bytes, hash: hash('sha256', bytes, 'base64url') };
+  return { bytes, ...hashBody(bytes) };
 }

@@ -112,7 +112,7 @@ export async function submitMail(
       authors,
       isSmtp: true,
       commitMsMax: commitMsFor(edge.limits.commitMsMax, sizeBytes),
-      ...(bytes === body.bytes ? { bodyHash: body.hash, header: header.facts } : {}),
+      ...(bytes === body.bytes ? { bodyHash: body.hash, bodyChecksum: body.checksum, header: header.facts } : {}),
     },
   );
   const reply = ses === null ? submittedReply(submitted, routed) : sesAcceptedReply(submitted.mailId);
