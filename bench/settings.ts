@@ -33,6 +33,8 @@ export interface Settings {
   readonly slowsClock: boolean;
   /** cluster-scaling: also run the placed rounds. */
   readonly measuresRoles: boolean;
+  /** `cluster-scaling` loads all sizes at the same time. */
+  readonly runsTogether: boolean;
   readonly content: 'random' | 'realistic';
   /** small-machine: the memory limit, and whether backups run within it. */
   readonly memoryMib: number;
@@ -104,6 +106,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --warmup-messages 5000    cost, failover and smtp-mix (1000), cluster-scaling, cluster-overload: messages per node before the measurement
   --compare DIR             cost, smtp-mix, footprint, failover, cluster-scaling, cluster-overload, large-store, everyday, smtp-out: also measure the Ringpost of this checkout
   --slow-clock              cluster-scaling: emulate one core per node by slowing its clock to --cpu-share (needs faketime)
+  --together                cluster-scaling: load all sizes at the same time, so that they share the same contention
   --without-roles           cluster-scaling: skip the placed rounds
   --content random|realistic   message text in cluster-scaling, emulation-check (random); cost, failover, small-machine (realistic)
   --memory 512              small-machine, large-store (1024): the memory limit in MiB
@@ -174,6 +177,7 @@ const flags = {
   compare: { type: 'string' },
   'slow-clock': { type: 'boolean' },
   'without-roles': { type: 'boolean' },
+  together: { type: 'boolean' },
   content: { type: 'string' },
   memory: { type: 'string' },
   backup: { type: 'boolean' },
@@ -270,6 +274,7 @@ export function parseSettings(
     compare: values.compare ?? '',
     slowsClock: values['slow-clock'] === true,
     measuresRoles: values['without-roles'] !== true,
+    runsTogether: values.together === true,
     content: oneOf('--content', values.content ?? defaults.content ?? 'random', ['random', 'realistic'] as const),
     memoryMib: Math.round(number('--memory', values.memory ?? String(defaults.memoryMib ?? 512), 64, 1_048_576)),
     runsBackups: values.backup === true,
@@ -333,6 +338,7 @@ const scenariosByFlag: Readonly<Record<string, readonly string[]>> = {
   'dav-peer': ['dav'],
   'slow-clock': ['cluster-scaling'],
   'without-roles': ['cluster-scaling'],
+  together: ['cluster-scaling'],
   content: ['cluster-scaling', 'cost', 'failover', 'small-machine', 'emulation-check', 'replication-cost'],
   scale: ['search', 'large-store'],
   memory: ['small-machine', 'large-store'],
@@ -358,7 +364,7 @@ function checkScalingFlags(scenario: string, values: Readonly<Record<string, unk
   if (values['target'] === undefined) reject(['to', 'to-file', 'from', 'metrics'], 'requires --target');
   else
     reject(
-      ['compare', 'nodes', 'cpu-share', 'slow-clock', 'without-roles', 'recipients', 'set'],
+      ['compare', 'nodes', 'cpu-share', 'slow-clock', 'without-roles', 'together', 'recipients', 'set'],
       'does not apply to a running cluster (--target)',
     );
 }

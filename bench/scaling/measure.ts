@@ -1,7 +1,7 @@
 /**
- * Measures one cluster size, of this checkout and optionally of another one.
+ * Measures one or more cluster sizes, of this checkout and optionally of another one.
  *
- * Both clusters run at the same time and are loaded in alternating rounds, so that a change in the machine's speed affects both.
+ * The clusters of both run at the same time and are loaded in alternating rounds, so that a change in the machine's speed affects both.
  */
 import { processTreeCost, totalCost } from '../../drill/harness/processes.ts';
 import { pause } from '../../drill/harness/wait.ts';
@@ -41,6 +41,7 @@ export interface MeasuredCluster extends Omit<Checkout, 'directory'> {
 }
 
 interface Cluster {
+  readonly nodes: number;
   readonly checkout: Checkout;
   readonly server: RunningServer;
 }
@@ -49,19 +50,21 @@ type Progress = (text: string) => void;
 
 const idleMs = 3_000;
 
-/** @param settings `nodes` has the one size to measure, and `sessions` the sessions per node */
-export function measureSize(
+/** @param settings `nodes` has the sizes to measure together, and `sessions` the sessions per node */
+export function measureSizes(
   settings: Settings,
   checkouts: readonly Checkout[],
   cpuShare: number | null,
   progress: Progress,
 ): Promise<MeasuredCluster[]> {
+  const wanted = settings.nodes.flatMap((nodes) => checkouts.map((checkout) => ({ nodes, checkout })));
   const start = (running: readonly Cluster[]): Promise<MeasuredCluster[]> => {
-    const checkout = checkouts[running.length];
-    if (checkout === undefined) return measure(settings, running, cpuShare, progress);
+    if (running.length === wanted.length) return measure(settings, running, cpuShare, progress);
+
+    const { nodes, checkout } = wanted[running.length]!;
     progress(`starting ${checkout.version}`);
-    const use = (server: RunningServer): Promise<MeasuredCluster[]> => start([...running, { checkout, server }]);
-    return withSlowedServer(settings, checkout.directory, clockSpeedOf(settings, cpuShare), use);
+    const use = (server: RunningServer): Promise<MeasuredCluster[]> => start([...running, { nodes, checkout, server }]);
+    return withSlowedServer({ ...settings, nodes: [nodes] }, checkout.directory, clockSpeedOf(settings, cpuShare), use);
   };
   return start([]);
 }
@@ -72,45 +75,59 @@ async function measure(
   cpuShare: number | null,
   progress: Progress,
 ): Promise<MeasuredCluster[]> {
-  const [nodes = 1] = settings.nodes;
   const load = clusterLoad(settings);
-  const sessions = load.sessions * nodes;
   const servers = clusters.map(({ server }) => server);
   const clockSpeed = clockSpeedOf(settings, cpuShare);
-  await warmUpByCount(settings, servers, sessions, progress);
+  for (const [nodes, alike] of Map.groupBy(clusters, ({ nodes }) => nodes)) {
+    const ofSize = alike.map(({ server }) => server);
+    await warmUpByCount(settings, ofSize, load.sessions * nodes, progress);
+  }
   await pause(tailMs / clockSpeed);
-  const inTurns = <T>(
-    what: string,
-    count: number,
-    run: (server: RunningServer, round: number) => Promise<T>,
-  ): Promise<T[][]> =>
-    alternate(
-      count,
-      clusters.map(({ checkout }, at) => {
-        let round = 0;
-        return (): Promise<T> => {
-          progress(`${checkout.version}: ${what} ${round + 1} of ${count}`);
-          return run(servers[at] as RunningServer, round++);
-        };
-      }),
-    );
-  const places = new Map<RunningServer, readonly MailboxPlace[]>();
-  for (const server of nodes < rotations || !settings.measuresRoles ? [] : servers)
-    places.set(server, (await server.mailboxes?.()) ?? []);
+
+  const places = new Map<Cluster, readonly MailboxPlace[]>();
+  const placed = clusters.filter(({ nodes }) => settings.measuresRoles && nodes >= rotations);
+  for (const cluster of placed) places.set(cluster, (await cluster.server.mailboxes?.()) ?? []);
+
   const pids = servers.flatMap(({ rootPids }) => rootPids);
   return withCpuQuota(pids, cpuShare, async () => {
-    const rounds = await inTurns('round', settings.rounds, (server) =>
-      runRoundAt(clockSpeed, server, { ...load, sessions }),
+    const rounds = await inTurns(clusters, 'round', settings.rounds, progress, ({ server, nodes }) =>
+      runRoundAt(clockSpeed, server, { ...load, sessions: load.sessions * nodes }),
     );
-    const samples = await inTurns('placed round', places.size === 0 ? 0 : rotations, (server, rotation) =>
-      placedRound(settings, server, places.get(server) ?? [], rotation, clockSpeed),
+    const samples = await inTurns(placed, 'placed round', rotations, progress, (cluster, rotation) =>
+      placedRound(settings, cluster.server, places.get(cluster)!, rotation, clockSpeed),
     );
     const idleCores = await Promise.all(servers.map((server) => idleCoresOf(server, clockSpeed)));
-    return clusters.map(({ checkout: { version, isBaseline }, server }, at) => ({
-      ...{ version, isBaseline, nodes, label: serverLabel(server), startMs: server.startMs, cpuShare, clockSpeed },
-      ...{ idleCores: idleCores[at] as number, rounds: rounds[at] ?? [], roleSamples: samples[at]?.flat() ?? [] },
-    }));
+    return clusters.map((cluster, at) => {
+      const { nodes, checkout, server } = cluster;
+      return {
+        ...{ version: checkout.version, isBaseline: checkout.isBaseline, nodes, label: serverLabel(server) },
+        ...{ startMs: server.startMs, cpuShare, clockSpeed, idleCores: idleCores[at] as number },
+        ...{ rounds: rounds.get(cluster)!, roleSamples: samples.get(cluster)?.flat() ?? [] },
+      };
+    });
   });
+}
+
+/** The checkouts take turns. All clusters of one checkout run each round at the same time. */
+async function inTurns<T>(
+  clusters: readonly Cluster[],
+  what: string,
+  count: number,
+  progress: Progress,
+  run: (cluster: Cluster, round: number) => Promise<T>,
+): Promise<Map<Cluster, T[]>> {
+  const results = new Map(clusters.map((cluster): [Cluster, T[]] => [cluster, []]));
+  const cases = Array.from(
+    Map.groupBy(clusters, ({ checkout }) => checkout),
+    ([{ version }, together]) =>
+      async () => {
+        const round = results.get(together[0]!)!.length;
+        progress(`${version}: ${what} ${round + 1} of ${count}`);
+        await Promise.all(together.map(async (cluster) => results.get(cluster)!.push(await run(cluster, round))));
+      },
+  );
+  await alternate(count, cases);
+  return results;
 }
 
 const clockSpeedOf = ({ slowsClock }: Settings, cpuShare: number | null): number => (slowsClock ? (cpuShare ?? 1) : 1);

@@ -16,7 +16,8 @@ interface Row extends MeasuredCluster {
   readonly median: Round;
 }
 
-export function scalingReport(measured: readonly MeasuredCluster[]): Report {
+/** @param ranTogether each cluster then counts the others as background load */
+export function scalingReport(measured: readonly MeasuredCluster[], ranTogether = false): Report {
   const data = measured.map((cluster) => ({ ...cluster, summary: summaryOf(cluster) }));
   const all = data.map((cluster): Row => ({ ...cluster, median: medianRound(cluster.rounds) }));
   const baseline = all.filter(({ isBaseline }) => isBaseline);
@@ -42,7 +43,7 @@ export function scalingReport(measured: readonly MeasuredCluster[]): Report {
         return nodes === 1 ? [] : clusterVerdicts(what, median.copies, median.elections);
       }),
       ...growthVerdicts(current),
-      quietVerdict(all),
+      ...(ranTogether ? [] : [quietVerdict(all)]),
     ],
     data,
   };

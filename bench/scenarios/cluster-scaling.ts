@@ -2,11 +2,11 @@
  * `cluster-scaling`: what a message costs clusters of different sizes on this machine, or a running cluster with `--target`.
  *
  * Every node gets the same CPU quota, sessions and warm-up at every size. Sizes run one after another, because idle nodes would
- * use the CPU that the largest cluster needs.
+ * use the CPU that the largest cluster needs. With `--together` they run at once, so that all meet the same contention for the machine.
  */
 import { availableParallelism } from 'node:os';
 import { checkoutsOf } from '../scaling/checkouts.ts';
-import { type MeasuredCluster, measureSize } from '../scaling/measure.ts';
+import { type MeasuredCluster, measureSizes } from '../scaling/measure.ts';
 import { scalingReport } from '../scaling/report.ts';
 import { usableClockSpeed } from '../scaling/slow-clock.ts';
 import { summaryOf } from '../scaling/summary.ts';
@@ -27,18 +27,21 @@ export const clusterScaling: Scenario = {
   async run(settings, progress) {
     if (settings.target.length > 0) return loadTarget(settings, progress);
     const checkouts = checkoutsOf(settings.compare);
-    const fittingCores = (availableParallelism() * machineShare) / Math.max(...settings.nodes);
+    const runs = settings.runsTogether ? [settings.nodes] : settings.nodes.map((nodes) => [nodes]);
+    const nodesAtOnce = Math.max(...runs.map((sizes) => sizes.reduce((sum, nodes) => sum + nodes)));
+    const fittingCores = (availableParallelism() * machineShare) / nodesAtOnce;
     const cpuShare = await (settings.slowsClock
       ? usableClockSpeed(settings, fittingCores)
       : usableCpuShare(settings, fittingCores, progress));
     const measured: MeasuredCluster[] = [];
-    for (const nodes of settings.nodes) {
-      const say = (text: string): void => progress(`${nodes} ${nodes === 1 ? 'node' : 'nodes'}: ${text}`);
-      for (const cluster of await measureSize({ ...settings, nodes: [nodes] }, checkouts, cpuShare, say)) {
+    for (const nodes of runs) {
+      const sizes = nodes.join(' and ');
+      const say = (text: string): void => progress(`${sizes} ${sizes === '1' ? 'node' : 'nodes'}: ${text}`);
+      for (const cluster of await measureSizes({ ...settings, nodes }, checkouts, cpuShare, say)) {
         say(`${cluster.version} uses ${summaryOf(cluster).cpuUsPerMail.toFixed(0)} µs of CPU per message`);
         measured.push(cluster);
       }
     }
-    return scalingReport(measured);
+    return scalingReport(measured, settings.runsTogether);
   },
 };
