@@ -35,7 +35,7 @@ export function clusterTarget(local: CoreTarget, { router, bodies, gathering, ne
     };
   return {
     shardCount: local.shardCount,
-    takesCompressed: () => local.takesCompressed?.() ?? false,
+    compressedBytesMin: () => local.compressedBytesMin?.() ?? null,
     ask: (request, settle) => router.ask(request, counted(settle)),
     query: (request, settle) => router.query(request, counted(settle)),
     async readBody(hash, range, client) {

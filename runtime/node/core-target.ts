@@ -39,6 +39,9 @@ export interface CoreTargetOptions {
   readonly compresses?: boolean;
 }
 
+/** Below this size, a single node saves less in its journal than the worker's check of the compressed body costs. */
+const singleNodeCompressedBytesMin = 32 * 1024;
+
 export function coreTarget(options: CoreTargetOptions): CoreTarget {
   const { core, topics, counts } = options;
   const counted =
@@ -58,7 +61,10 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
   ]);
   return {
     shardCount: core.directory.header.shardCount,
-    takesCompressed: () => options.compresses !== false && (core.cluster.mayCompressBodies?.() ?? true),
+    compressedBytesMin() {
+      if (options.compresses === false || core.cluster.mayCompressBodies?.() === false) return null;
+      return core.cluster.isSingleNode?.() === false ? 0 : singleNodeCompressedBytesMin;
+    },
     ask: (request, settle) => core.engine.ask(request, counted(settle)),
     query: (request, settle) => core.engine.query(request, counted(settle)),
     readBody: (hash, range, client = '') => readStoredOrTiered(core, { hash, range, client }, options.clock),

@@ -52,7 +52,7 @@ export class CoreClient implements CoreApi {
   readonly #port: BatchPort;
   readonly #ids: CommandIds;
   readonly #topics: Topics;
-  #compresses = false;
+  #compressedBytesMin = Infinity;
   readonly #batches = new BodyBatches({
     readOne: (hash, range, client) => this.#readOne(hash, range, client),
     readMany: async (batch) => {
@@ -179,7 +179,7 @@ export class CoreClient implements CoreApi {
   #bodyItem(body: BodyAttachment): unknown[] {
     const { hash, bytes, checksum = null } = body;
     const keepsBodies = this.#o.retryDelayMs !== undefined;
-    const compressed = this.#compresses ? compressBody(body) : null;
+    const compressed = bytes.length >= this.#compressedBytesMin ? compressBody(body) : null;
     if (compressed === null)
       return [hash, this.#port.giveAway(keepsBodies ? new Uint8Array(bytes) : bytes), checksum, false];
 
@@ -189,7 +189,7 @@ export class CoreClient implements CoreApi {
 
   #receive(item: Item): void {
     if (item[1] === op.published) this.#topics.publish(item[2] as string, item[3]);
-    else if (item[1] === op.compress) this.#compresses = true;
+    else if (item[1] === op.compress) this.#compressedBytesMin = item[2] as number;
   }
 }
 

@@ -51,7 +51,7 @@ export class CoreServer {
   readonly #port: BatchPort;
   readonly #subscriptions = new Map<string, () => void>();
   #caller = '';
-  #workerCompresses = false;
+  #compressedBytesMin: number | null = null;
   #isClosed = false;
 
   constructor({ port, target, clock, peer, onBug }: CoreServerOptions) {
@@ -151,9 +151,10 @@ export class CoreServer {
       sent === null
         ? []
         : sent.map(([hash, bytes, checksum, isCompressed]) => ({ hash, bytes, checksum, isCompressed, isOwn: true }));
-    if (sent !== null && !this.#workerCompresses && this.#target.takesCompressed?.() === true) {
-      this.#workerCompresses = true;
-      this.#port.tell([0, op.compress]);
+    const bytesMin = sent === null ? null : (this.#target.compressedBytesMin?.() ?? null);
+    if (bytesMin !== null && bytesMin !== this.#compressedBytesMin) {
+      this.#compressedBytesMin = bytesMin;
+      this.#port.tell([0, op.compress, bytesMin]);
     }
     this.#target.ask(
       { kind, key, command, id: { caller: this.#caller, seq }, settledBelow, principal, trace, bodies, timeoutMs },

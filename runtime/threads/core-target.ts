@@ -12,8 +12,8 @@ export interface CoreTarget {
   readonly shardCount: number;
   /** Observes the commands of the workers. Absent if they are not those of clients. */
   readonly pacer?: BackgroundPacer;
-  /** True once `ask` may get compressed bodies. It then stays true. */
-  readonly takesCompressed?: () => boolean;
+  /** The size from which workers should compress bodies, or null while `ask` must get none. It never returns to null. */
+  readonly compressedBytesMin?: () => number | null;
   ask(request: CommandRequest, settle: Settle): void;
   query(request: QueryRequest, settle: Settle): void;
   /** The bytes become the caller's: their buffer is transferred to its thread, so they must not be used here again. */

@@ -12,7 +12,7 @@
  *   [0, subscribe, topic] · [0, unsubscribe, topic] · [0, count, metric, labels, by]
  * core -> worker, told:
  *   [0, published, topic, value]
- *   [0, compress]                                                           send small bodies compressed from now on
+ *   [0, compress, bytesMin]                                                 compress the small bodies from this size on
  */
 export const op = {
   ask: 1,

@@ -213,8 +213,8 @@ void test('the steps of a cut that pause notices overtake its reads, and mail ov
 
 void test('a worker compresses bodies only after the core has said that all nodes take them', async () => {
   const { core, target, close } = overPort();
-  let isOn = false;
-  Object.assign(target, { takesCompressed: () => isOn });
+  let bytesMin: number | null = null;
+  Object.assign(target, { compressedBytesMin: () => bytesMin });
   const text = Buffer.alloc(100_000, 'A line of a message.\r\n');
   const send = async (): Promise<boolean | undefined> => {
     const bytes = new Uint8Array(text);
@@ -226,7 +226,9 @@ void test('a worker compresses bodies only after the core has said that all node
   };
 
   assert.deepEqual([await send(), await send()], [false, false]);
-  isOn = true;
+  bytesMin = text.length + 1;
+  assert.deepEqual([await send(), await send()], [false, false]);
+  bytesMin = text.length;
   assert.deepEqual([await send(), await send()], [false, true]);
   close();
 });
