@@ -13,6 +13,7 @@ import type { Copies } from '../../runtime/actor/request.ts';
 import type { ShardVersions } from '../../runtime/actor/shard-versions.ts';
 import type { LogIndex, NodeId, ShardId, Term } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
+import { compressedRows } from '../../runtime/store/compression/compressed-rows.ts';
 import type { StoreOp } from '../../runtime/store/store.ts';
 import { readableEnd } from '../raft/alone.ts';
 import type { ConfigurationChange, Position, RaftEvent, Refusal } from '../raft/protocol.ts';
@@ -165,7 +166,7 @@ export class GroupHost implements ShardLog {
       'entries are proposed only to a shard that this node serves',
     );
     invariant(writeSet.timeMs > group.lastTimeMs, 'entry time strictly grows per shard');
-    const payload = payloadOf(writeSet);
+    const payload = payloadOf(group.isAlone ? writeSet : this.#preparedForFollowers(writeSet));
     const inline = payload.inlineBytes(this.#o.limits.bodyInlineBytesMax);
     const entries = [{ bytes: payload.rowBytes + inline, payload }];
     const { refused } = this.#parts.stepping.step(group, { kind: 'propose', entries });
@@ -177,6 +178,14 @@ export class GroupHost implements ShardLog {
       this.#parts.applying.pendingBytes += kept.pendingBytes;
     }
     return index;
+  }
+
+  /** A compressed body proves that all nodes read compressed rows. Bulk changes have none, so they never wait for compression. */
+  #preparedForFollowers(writeSet: WriteSet): WriteSet {
+    if (!writeSet.bodies.some(({ isCompressed }) => isCompressed === true)) return writeSet;
+
+    const { store } = this.#o;
+    return { ...writeSet, rows: compressedRows(writeSet.rows, (key) => store.isRecent(key)) };
   }
 
   flush(): void {

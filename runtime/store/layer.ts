@@ -1,5 +1,6 @@
 /** Sorted rows in memory that are committed in the log but not yet in the tree. Deletions are stored as rows too. */
 import { chunkCodec, decompressChunk } from './compression/chunk-codec.ts';
+import { originalRow, rowCodec } from './compression/compressed-rows.ts';
 import { absent, KeyTable } from './key-table.ts';
 import type { RowKey } from './keys.ts';
 import { damagedValue } from './sealing/frame.ts';
@@ -83,8 +84,10 @@ export class Layer {
   }
 
   #original(number: number): Uint8Array | null {
-    if (this.#codecs.size === 0 || this.#codecs.get(number) !== chunkCodec) return this.#values.get(number);
-    return decompressChunk(this.#values.lend(number)!) ?? damagedValue;
+    const codec = this.#codecs.size === 0 ? undefined : this.#codecs.get(number);
+    if (codec === rowCodec) return originalRow(this.#keys.keyOf(number), this.#values.lend(number)!);
+    if (codec === chunkCodec) return decompressChunk(this.#values.lend(number)!) ?? damagedValue;
+    return this.#values.get(number);
   }
 
   /** Hashing a key costs more than the rest of a lookup, and the journal's layers have none of the keyspaces that actors read. */

@@ -64,6 +64,11 @@ export class LayeredStore implements ReadableStore {
     return active === undefined ? this.#sealed?.get(key) : active;
   }
 
+  /** True if the row was written since the last checkpoint. */
+  isRecent(key: RowKey): boolean {
+    return (this.#active.has(key) ?? this.#sealed?.has(key)) !== undefined;
+  }
+
   /** Only the tree needs prefetching, because the layers are in memory. */
   warm(reads: readonly StoreRead[], done: () => void, client?: string): void {
     this.#tree.warm(reads, done, client);

@@ -16,8 +16,8 @@ export interface StoreOp {
   /** `null` deletes the row if it exists. The bytes must not change until `write` settles. */
   readonly value: Uint8Array | null;
   /**
-   * Set on a body chunk that already has its stored form, with 0 if compression does not pay. Reads return the original bytes. Only
-   * for the `write` of a store that `takesCompressed`.
+   * Set on a value that already has its stored form, with 0 if compression does not pay. Reads return the original bytes. Only for
+   * a layer, or a store that `takesCompressed`.
    */
   readonly codec?: number;
 }
@@ -100,7 +100,7 @@ export interface Store {
    */
   warm(reads: readonly StoreRead[], done: () => void, client?: string): void;
   write(ops: readonly StoreOp[]): Promise<void>;
-  /** True if the next `write` may have ops with a `codec`. Call it only if there is a compressed body to write. */
+  /** True if the next write may have ops with a `codec`. Call it only if there is a compressed value to write. */
   takesCompressed?(): boolean;
   /**
    * Like `write`, but not ordered with it: a power loss may keep either batch without the other. Use it for rows that can be

@@ -19,6 +19,7 @@ import { PackBuffer } from '../../../runtime/codec/codec.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
 import { isBodyBytes } from '../../../runtime/store/body-rows.ts';
 import { originalBytes } from '../../../runtime/store/compression/compressed-body.ts';
+import { originalRows } from '../../../runtime/store/compression/compressed-rows.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import type { Store, StoreOp } from '../../../runtime/store/store.ts';
 import { batchRows, markRow, outlineOf, type ReplicaMark } from './batch.ts';
@@ -192,8 +193,10 @@ export class BatchWriter {
   #writeSlice(): void {
     const { tree, checkpoints, groups, written, next, fatal } = this.#o;
     const durable = this.isWriting ? this.#nextBatch - 2 : this.#nextBatch - 1;
-    const ops = checkpoints.slice(durable);
-    if (ops === undefined) return;
+    const due = checkpoints.slice(durable);
+    if (due === undefined) return;
+    const isStorable = due.every(({ codec }) => codec === undefined) || tree.takesCompressed?.() === true;
+    const ops = isStorable ? due : originalRows(due);
     // Body bytes were written through the journal, so their deletes must go through it too, to stay in order.
     const behind = ops.filter(({ key }) => isBodyBytes(key));
     // Write those deletes first, because the last slice marks the checkpoint as complete.

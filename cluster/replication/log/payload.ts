@@ -14,7 +14,7 @@ import { keyBytesMax } from '../../../runtime/store/check-ops.ts';
 import { originalSize } from '../../../runtime/store/compression/compressed-body.ts';
 import { keyspace } from '../../../runtime/store/keys.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
-import { opsOf, type StoredOps, storedOps } from './stored-ops.ts';
+import { isStoredValue, opsOf, type StoredOps, storedOps } from './stored-ops.ts';
 
 const noBodies: readonly BodyAttachment[] = [];
 const noHashes: readonly string[] = [];
@@ -175,8 +175,7 @@ function isStoredOps(value: unknown): value is StoredOps {
     const key: unknown = value[at];
     if (typeof key !== 'string' || key.length < 3) return false;
     if (!writable.has(key.charAt(0)) || key.charAt(1) !== '\0') return false;
-    const bytes: unknown = value[at + 1];
-    if (bytes !== null && !(bytes instanceof Uint8Array)) return false;
+    if (!isStoredValue(value[at + 1])) return false;
   }
   return true;
 }

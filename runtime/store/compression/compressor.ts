@@ -1,26 +1,18 @@
 /** Chooses the codec for each value that goes into the tree. */
 import type { Clock } from '../../base/clock.ts';
 import { isBodyBytes } from '../body-rows.ts';
-import { keyspace } from '../keys.ts';
 import type { FrameContent } from '../sealing/frame.ts';
 import type { Compressor } from '../sealing/framed-store.ts';
 import type { StoreOp } from '../store.ts';
 import { chunkCodec, decompressChunk, isWorthCompressing, savesSpace } from './chunk-codec.ts';
 import { ChunkCompression } from './chunk-compression.ts';
+import { isCompressibleRow, rowCodec } from './compressed-rows.ts';
 import { compressRow, decompressRow } from './row-codec.ts';
 
-/** Codec IDs are stored in frames, and never change their meaning. */
-const rowCodec = 4;
-/** Shorter rows consist mostly of a checksum, IDs and numbers, and would shrink by a few bytes. */
-const rowBytesMin = 80;
 /** About 2 ms of work. */
 const turnBytesMax = 128 * 1024;
 
 type Contents = (FrameContent | undefined)[];
-
-/** Log and dedup rows are soon deleted or overwritten, so compressing them would cost CPU and save nothing that lasts. */
-const isStateRow = ({ key }: StoreOp): boolean =>
-  !key.startsWith(keyspace.body) && !key.startsWith(keyspace.log) && !key.startsWith(keyspace.dedup);
 
 /** @param isEnabled false stores new values as they are. Compressed ones stay readable. */
 export function storeCompressor(clock: Clock, isEnabled = true): Compressor {
@@ -55,7 +47,7 @@ async function fillRows(contents: Contents, ops: readonly StoreOp[], clock: Cloc
   let turnBytes = 0;
   for (const [at, op] of ops.entries()) {
     const { key, value } = op;
-    if (value === null || value.byteLength < rowBytesMin || !isStateRow(op)) continue;
+    if (value === null || !isCompressibleRow(op)) continue;
     const bytes = compressRow(key, value);
     contents[at] = bytes && { codec: rowCodec, bytes };
     turnBytes += value.byteLength;

@@ -6,6 +6,8 @@ import { hashBody } from '../../../runtime/store/body-hash.ts';
 import { readBody } from '../../../runtime/store/body-rows.ts';
 import { chunkCodec, decompressChunk } from '../../../runtime/store/compression/chunk-codec.ts';
 import { compressBody } from '../../../runtime/store/compression/compressed-body.ts';
+import { originalRows, rowCodec } from '../../../runtime/store/compression/compressed-rows.ts';
+import { keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
 
@@ -22,8 +24,14 @@ async function ledByN1(bodyInlineBytesMax?: number) {
     limits: bodyInlineBytesMax === undefined ? {} : { bodyInlineBytesMax },
   });
   const compressedChunks: Record<string, number> = {};
+  const compressedRows: Record<string, number> = {};
   for (const name of names) {
     const { tree } = world.node(name);
+    const writeApart = tree.writeApart.bind(tree);
+    tree.writeApart = (ops) => {
+      compressedRows[name] = (compressedRows[name] ?? 0) + ops.filter(({ codec }) => codec === rowCodec).length;
+      return writeApart(originalRows(ops));
+    };
     const write = tree.write.bind(tree);
     const decompressed = (op: StoreOp): StoreOp => {
       if (op.codec !== chunkCodec) return op;
@@ -37,7 +45,7 @@ async function ledByN1(bodyInlineBytesMax?: number) {
   await world.settle();
   await world.elect('n1');
   world.framesSent = [];
-  return { world, compressedChunks };
+  return { world, compressedChunks, compressedRows };
 }
 
 function assertStored(world: GroupsWorld): void {
@@ -56,6 +64,49 @@ void test('compressed bodies: one travels in that form, and each store gets the 
   assertStored(world);
   assert.deepEqual(compressedChunks, { n1: 2, n2: 2 });
   for (const name of ['n2', 'n3']) assert.ok(bytesSentTo(world, name) < original.length / 10, name);
+});
+
+const rowOf = (name: string, fill = name) => ({
+  key: rowKey([keyspace.state, 0, name]),
+  value: Buffer.alloc(2_000, `The row ${fill}. `),
+});
+
+function assertRows(world: GroupsWorld, rows: readonly StoreOp[]): void {
+  for (const name of names) {
+    const stored = rows.map(({ key }) => ({ key, value: Buffer.from(world.node(name).store.get(key)!) }));
+    assert.deepEqual(stored, rows, name);
+  }
+}
+
+void test('compressed rows: the leader compresses the new rows of a delivery, and all replicas read the originals', async () => {
+  const { world, compressedRows } = await ledByN1();
+  world.append('n1', 0, { rows: [rowOf('head'), rowOf('overwritten')] });
+  await world.settle();
+  const rows = [rowOf('head', 'changed'), rowOf('message'), rowOf('event')];
+  world.append('n1', 0, { rows: [...rows, rowOf('flagged')], holds, bodies: [body] });
+  world.append('n1', 0, { rows: [rowOf('flagged', 'again')] });
+  await world.settle();
+  rows.push(rowOf('flagged', 'again'));
+  assertRows(world, rows);
+
+  await world.pass(1_000);
+  assertRows(world, rows);
+  assert.deepEqual(compressedRows, { n1: 2, n2: 2, n3: 0 });
+});
+
+void test('compressed rows: a restart replays them from the log', async () => {
+  const { world } = await ledByN1();
+  const rows = [rowOf('message')];
+  world.append('n1', 0, { rows, holds, bodies: [body] });
+  await world.settle();
+  world.append('n1', 0, { rows: [rowOf('later')] });
+  await world.settle();
+
+  for (const name of names) world.crash(name);
+  for (const name of names) world.start(name);
+  await world.settle();
+  await world.elect('n1');
+  assertRows(world, rows);
 });
 
 for (const keptBy of ['n2', 'n3']) {

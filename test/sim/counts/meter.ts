@@ -1,5 +1,6 @@
 /** Counts the work of each node of a world from outside: at its store, at the network and at the codec. */
 import { isBodyBytes } from '../../../runtime/store/body-rows.ts';
+import { isCompressibleRow, originalRows } from '../../../runtime/store/compression/compressed-rows.ts';
 import type { Store, StoreOp } from '../../../runtime/store/store.ts';
 import { assembleNode, openNode } from '../../../library/simulator/assemble-node.ts';
 import type { NodePlace, SimNode } from '../../../library/simulator/sim-node.ts';
@@ -84,7 +85,8 @@ export class Meter {
       },
       writeApart: (ops) => {
         this.#countWrite('checkpoint writes', 'rows checkpointed', ops);
-        return tree.writeApart(ops);
+        this.tally.add('row compressions', ops.filter(isCompressibleRow).length);
+        return tree.writeApart(originalRows(ops));
       },
     };
   }

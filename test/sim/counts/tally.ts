@@ -13,6 +13,7 @@ export const countNames = [
   'decodes',
   'body hashes',
   'body compressions',
+  'row compressions',
   'mesh messages',
   'frames',
   'socket writes',

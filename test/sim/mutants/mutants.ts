@@ -477,6 +477,12 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
     seenAs: /compressed bytes pass for the original/,
     edits: [{ file: 'cluster/rpc/kept-bodies.ts', find: 'checksum, isCompressed }', put: 'checksum }' }],
   },
+  {
+    name: 'compressed row: sent without its codec',
+    testFile: 'test/cluster/replication/compressed-bodies.test.ts',
+    seenAs: /the leader compresses the new rows/,
+    edits: [{ file: 'cluster/replication/log/stored-ops.ts', find: '? [value!] : value', put: '? value : value' }],
+  },
   ...membershipMutants,
   ...promotionMutants,
   ...outboundMutants,
