@@ -1,9 +1,9 @@
 /**
  * `cluster-overload`: what a cluster does when it is offered three times its peak rate.
  *
- * The peak is the best closed-loop rate over the session counts. The best round is repeated after the offer, because the speed of a
- * machine drifts, and the higher rate counts. Rounds are as long as the offer, up to 30 s, because a short round leaves its checkpoints
- * for later.
+ * The best closed-loop rate over the session counts sets the offer. Those rounds are as long as the offer, up to 30 s, because a short
+ * round leaves its checkpoints for later. The speed of a machine drifts, so a second cluster runs that best round during the offer, and
+ * the accepted share refers to its rate.
  * Each node has a CPU quota, so that the generator can make the offer without taking CPU from the nodes.
  */
 import { availableParallelism } from 'node:os';
@@ -21,6 +21,7 @@ import { checkoutsOf } from '../scaling/checkouts.ts';
 import type { Settings } from '../settings.ts';
 import { targets } from '../targets.ts';
 import { clusterLoad, cpuShareOf, formatShare, warmUpByCount } from './cluster-load.ts';
+import { machineShare } from './cluster-scaling.ts';
 import { type Round, runRound } from './round.ts';
 import type { Scenario } from './scenario.ts';
 import { costOf, serverLabel, withServer } from './servers.ts';
@@ -36,7 +37,8 @@ export interface Overload {
   readonly closedLoop: readonly ClosedLoopRound[];
   /** The peak before the offer, which sets its rate. */
   readonly peakPerSecond: number;
-  readonly peakAfterPerSecond: number;
+  /** The peak of the second cluster during the whole offer, and during its end. */
+  readonly reference: { readonly perSecond: number; readonly latePerSecond: number };
   readonly people: { readonly calm: readonly ActionTimes[]; readonly overloaded: readonly ActionTimes[] };
   /** The CPU of all nodes during the offer, by thread name. */
   readonly threadCpuMs: Readonly<Record<string, number>>;
@@ -58,26 +60,29 @@ const peakSecondsMax = 30;
 const endSecondsMax = 60;
 const memoryEveryMs = 500;
 const calmSeconds = 5;
-/** A node keeps its lower limits for 5 s after overload, and a closed-loop round must not be refused. */
-const recoveryMs = 6_000;
+
+const lateSecondsOf = (seconds: number): number => Math.min(endSecondsMax, Math.ceil(seconds / 2));
 
 export const clusterOverload: Scenario = {
   what: 'throughput, refusals and elections of a cluster that is offered three times its peak rate',
   defaults: { sessions: [50, 150, 450], sizesKib: [10], modes: ['open'], seconds: 30, connections: 18_000, nodes: [3] },
   async run(settings, progress) {
     const [nodes = 3] = settings.nodes;
-    const cpuShare = cpuShareOf(settings, Math.min(cpuShareMax, availableParallelism() / 2 / nodes));
+    const cpuShare = cpuShareOf(settings, Math.min(cpuShareMax, (availableParallelism() * machineShare) / 2 / nodes));
     await checkCpuQuota(cpuShare);
 
-    const run = async (server: RunningServer): Promise<Report> => {
-      await warmUpByCount(settings, [server], 50 * nodes, progress);
-      const measured = await withCpuQuota(server.rootPids, cpuShare, () => measure(settings, server, progress));
+    const run = async (server: RunningServer, twin: RunningServer): Promise<Report> => {
+      await warmUpByCount(settings, [server, twin], 50 * nodes, progress);
+      const pids = [...server.rootPids, ...twin.rootPids];
+      const measured = await withCpuQuota(pids, cpuShare, () => measure(settings, server, twin, progress));
       return overloadReport(server, { cpuShare, ...measured });
     };
     const reports: Report[] = [];
     for (const { directory: checkout, version } of checkoutsOf(settings.compare)) {
-      progress(`forming a cluster of ${nodes} nodes of ${version}`);
-      const report = await withServer(settings, 'ringpost', settings.recipients, run, { checkout, hasImap: true });
+      progress(`forming two clusters of ${nodes} nodes of ${version}`);
+      const withCluster = (use: (server: RunningServer) => Promise<Report>): Promise<Report> =>
+        withServer(settings, 'ringpost', settings.recipients, use, { checkout, hasImap: true });
+      const report = await withCluster((server) => withCluster((twin) => run(server, twin)));
       reports.push({
         ...report,
         tables: report.tables.map((table) => ({ ...table, title: `${version}: ${table.title}` })),
@@ -90,6 +95,7 @@ export const clusterOverload: Scenario = {
 async function measure(
   settings: Settings,
   server: RunningServer,
+  twin: RunningServer,
   progress: (text: string) => void,
 ): Promise<Omit<Overload, 'cpuShare'>> {
   const load = clusterLoad(settings);
@@ -97,7 +103,9 @@ async function measure(
   const peakRound = async (sessions: number): Promise<number> => {
     progress(`peak rate with ${sessions} sessions`);
     const seconds = Math.min(load.seconds, peakSecondsMax);
-    const round = await runRound(server, { ...load, seconds, warmupSeconds: peakWarmupSeconds, sessions });
+    const roundOf = (each: RunningServer): Promise<Round> =>
+      runRound(each, { ...load, seconds, warmupSeconds: peakWarmupSeconds, sessions });
+    const [round] = await Promise.all([roundOf(server), roundOf(twin)]);
     closedLoop.push({ sessions, round });
     return round.mailsPerSecond;
   };
@@ -130,16 +138,29 @@ async function measure(
   );
   // The generator needs a moment to start, in which the users would see a calm cluster.
   const working = pause((seconds * 1_000) / 6).then(() => people?.work((seconds * 5) / 6));
-  const [[offer, rssAnonMibMax], overloaded = []] = await Promise.all([offering, working]);
+  const peaking = referenceRates(twin, { ...load, sessions: settings.sessions[rates.indexOf(peakPerSecond)]! });
+  const [[offer, rssAnonMibMax], overloaded = [], reference] = await Promise.all([offering, working, peaking]);
   const threadCpuMs = cpuByThread(cpuBefore, cpuSnapshot(server.rootPids));
   const permanent = offer.refusals.find(({ reply }) => !reply.startsWith('4'));
   if (permanent !== undefined) throw new Error(`A message was rejected at ${permanent.step}: ${permanent.example}`);
   const elections = changedLeaders(leadersBefore, (await server.leaders?.()) ?? []);
 
-  await pause(recoveryMs);
-  const peakAfterPerSecond = await peakRound(settings.sessions[rates.indexOf(peakPerSecond)]!);
-  const peaks = { closedLoop, peakPerSecond, peakAfterPerSecond };
+  const peaks = { closedLoop, peakPerSecond, reference };
   return { ...peaks, seconds, offer, elections, rssAnonMibMax, threadCpuMs, people: { calm, overloaded } };
+}
+
+/** Runs the closed loop for as long as the offer. Its end is a round of its own, which follows without a rest. */
+async function referenceRates(twin: RunningServer, load: ReturnType<typeof clusterLoad>): Promise<Overload['reference']> {
+  const restless = { ...twin, settle: () => Promise.resolve(0) };
+  const rateFor = async (seconds: number): Promise<number> =>
+    (await runRound(restless, { ...load, seconds, warmupSeconds: peakWarmupSeconds })).mailsPerSecond;
+  const lateSeconds = lateSecondsOf(load.seconds);
+  const earlySeconds = Math.max(1, load.seconds - lateSeconds - 2 * peakWarmupSeconds);
+
+  const earlyPerSecond = await rateFor(earlySeconds);
+  const latePerSecond = await rateFor(lateSeconds);
+  const perSecond = (earlyPerSecond * earlySeconds + latePerSecond * lateSeconds) / (earlySeconds + lateSeconds);
+  return { perSecond, latePerSecond };
 }
 
 async function withPeakMemory<T>(server: RunningServer, work: Promise<T>): Promise<[result: T, mib: number]> {
@@ -155,21 +176,20 @@ async function withPeakMemory<T>(server: RunningServer, work: Promise<T>): Promi
 }
 
 export function overloadReport(server: Pick<RunningServer, 'name' | 'version'>, overload: Overload): Report {
-  const { cpuShare, closedLoop, peakPerSecond, peakAfterPerSecond, seconds, offer, elections, rssAnonMibMax } =
+  const { cpuShare, closedLoop, peakPerSecond, reference, seconds, offer, elections, rssAnonMibMax } =
     overload;
   const offered = offer.offered / offer.acceptedBySecond.length;
   const accepted = offer.acceptedBySecond.slice(-seconds).reduce((sum, count) => sum + count, 0) / seconds;
   const times = offered / peakPerSecond;
-  const peak = Math.max(peakPerSecond, peakAfterPerSecond);
-  const kept = accepted / peak;
-  const late = offer.acceptedBySecond.slice(-Math.min(endSecondsMax, Math.ceil(seconds / 2)));
-  const keptLate = late.reduce((sum, count) => sum + count, 0) / late.length / peak;
+  const kept = accepted / reference.perSecond;
+  const late = offer.acceptedBySecond.slice(-lateSecondsOf(seconds));
+  const keptLate = late.reduce((sum, count) => sum + count, 0) / late.length / reference.latePerSecond;
   const failed = overload.people.overloaded.reduce((sum, action) => sum + action.failed, 0);
   return {
     servers: [serverLabel(server)],
     tables: [
       {
-        title: `closed loop, ${formatShare(cpuShare)} (the last round is after the offer)`,
+        title: `closed loop, ${formatShare(cpuShare)}`,
         heads: ['sessions', 'msg/s', 'p50 ms', 'p99 ms', 'cpu µs/msg', 'RssAnon MiB', 'elections', 'others %'],
         rows: closedLoop.map(({ sessions, round }) => [
           ...[sessions, round.mailsPerSecond, round.p50Ms, round.p99Ms, round.serverCpuUsPerMail],
@@ -181,7 +201,7 @@ export function overloadReport(server: Pick<RunningServer, 'name' | 'version'>, 
         heads: [
           ...[
             'peak before',
-            'peak after',
+            'peak meanwhile',
             'offered msg/s',
             'accepted msg/s',
             '% of peak',
@@ -192,7 +212,7 @@ export function overloadReport(server: Pick<RunningServer, 'name' | 'version'>, 
         ],
         rows: [
           [
-            ...[peakPerSecond, peakAfterPerSecond, offered, accepted, kept * 100, keptLate * 100, elections],
+            ...[peakPerSecond, reference.perSecond, offered, accepted, kept * 100, keptLate * 100, elections],
             ...[rssAnonMibMax, offer.sessionsPeak, offer.loadCores],
           ],
         ],
@@ -262,7 +282,7 @@ function verdicts(times: number, kept: number, elections: number, failed: number
     { holds: isOffered, text: `offered ${times.toFixed(2)} times the peak (target: ${offerTimesMin} or more)${fix}` },
     {
       holds: kept >= keptShareMin,
-      text: `accepted ${(kept * 100).toFixed(0)} % of the higher peak under overload (target: ${keptShareMin * 100} % or more)`,
+      text: `accepted ${(kept * 100).toFixed(0)} % of the peak under overload (target: ${keptShareMin * 100} % or more)`,
     },
     { holds: elections === 0, text: `${elections} elections or leader transfers under overload (target: 0)` },
     { holds: failed === 0, text: `${failed} reads or submissions of users failed under overload (target: 0)` },

@@ -75,7 +75,7 @@ void test('overload: the offer, the accepted share within the offer, and the ele
     offered: number,
     acceptedBySecond: number[],
     elections: number,
-    peakAfterPerSecond = 90,
+    peakMeanwhile = 90,
     failed = 0,
   ): boolean[] => {
     const offer = {
@@ -84,7 +84,8 @@ void test('overload: the offer, the accepted share within the offer, and the ele
     };
     const overload = { cpuShare: 0.25, closedLoop: [], peakPerSecond: 100, seconds: 2, rssAnonMibMax: 1 };
     const people = { calm: [], overloaded: [{ ...latency, action: 'submission', failed }] };
-    const measured = { offer, elections, peakAfterPerSecond, people, threadCpuMs: {} };
+    const reference = { perSecond: peakMeanwhile, latePerSecond: peakMeanwhile };
+    const measured = { offer, elections, reference, people, threadCpuMs: {} };
     const report = overloadReport({ name: 'ringpost', version: '1' }, { ...overload, ...measured });
     return report.verdicts.map(({ holds }) => holds);
   };
