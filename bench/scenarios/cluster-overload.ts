@@ -150,7 +150,10 @@ async function measure(
 }
 
 /** Runs the closed loop for as long as the offer. Its end is a round of its own, which follows without a rest. */
-async function referenceRates(twin: RunningServer, load: ReturnType<typeof clusterLoad>): Promise<Overload['reference']> {
+async function referenceRates(
+  twin: RunningServer,
+  load: ReturnType<typeof clusterLoad>,
+): Promise<Overload['reference']> {
   const restless = { ...twin, settle: () => Promise.resolve(0) };
   const rateFor = async (seconds: number): Promise<number> =>
     (await runRound(restless, { ...load, seconds, warmupSeconds: peakWarmupSeconds })).mailsPerSecond;
@@ -176,8 +179,7 @@ async function withPeakMemory<T>(server: RunningServer, work: Promise<T>): Promi
 }
 
 export function overloadReport(server: Pick<RunningServer, 'name' | 'version'>, overload: Overload): Report {
-  const { cpuShare, closedLoop, peakPerSecond, reference, seconds, offer, elections, rssAnonMibMax } =
-    overload;
+  const { cpuShare, closedLoop, peakPerSecond, reference, seconds, offer, elections, rssAnonMibMax } = overload;
   const offered = offer.offered / offer.acceptedBySecond.length;
   const accepted = offer.acceptedBySecond.slice(-seconds).reduce((sum, count) => sum + count, 0) / seconds;
   const times = offered / peakPerSecond;
