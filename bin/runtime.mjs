@@ -1,4 +1,4 @@
 /** The entry point `ringpost/runtime`. */
 import { loadLibrary } from './load-library.mjs';
 
-export const { ActorError, defineActor, defineEffect, startNode } = loadLibrary('library/runtime.ts');
+export const { ActorError, defineActor, defineEffect, defineWorkflow, startNode, workflowRun } = loadLibrary('library/runtime.ts');

@@ -91,7 +91,7 @@ export interface EffectFailure {
 /** The signature of `defineEffect`. */
 export type DefineEffect = <In = Unchecked, Result = unknown>(effect: Effect<In, Result>) => Effect<In, Result>;
 
-type Effects = Readonly<Record<string, Effect>>;
+export type Effects = Readonly<Record<string, Effect>>;
 
 export type EffectInput<F> = F extends { readonly run: (...parameters: infer P) => unknown }
   ? P extends []
@@ -119,10 +119,10 @@ type WithPlainTurn<Table, E> = string extends keyof E
   : { readonly [Name in keyof Table]: (turn: Turn, ...input: Input<Table[Name]>) => Answer<Table[Name]> };
 
 /** The type of an input without an annotation, as in plain JavaScript. */
-type Unchecked = any;
+export type Unchecked = any;
 
 /** Synchronous functions by name, each with at most one input. */
-type Handlers<Context> = Readonly<Record<string, (context: Context, input: Unchecked) => unknown>>;
+export type Handlers<Context> = Readonly<Record<string, (context: Context, input: Unchecked) => unknown>>;
 
 /** Turns a handler that returns a promise into a type error. */
 type Synchronous<F> = 0 extends 1 & Answer<F>
@@ -136,13 +136,13 @@ type AllSynchronous<Table> = { readonly [Name in keyof Table]: Synchronous<Table
 /** A table that a definition leaves out is inferred as its constraint, which would accept every name. */
 type Declared<Table> = string extends keyof Table ? Readonly<Record<symbol, never>> : Table;
 
-type Input<F> = F extends (context: never, ...input: infer I) => unknown
+export type Input<F> = F extends (context: never, ...input: infer I) => unknown
   ? I extends []
     ? [input?: undefined]
     : I
   : never;
 
-type Answer<F> = F extends (...parameters: never) => infer A ? A : never;
+export type Answer<F> = F extends (...parameters: never) => infer A ? A : never;
 
 /** A kind of actor: the argument and the result of `defineActor`. */
 export interface ActorKind<

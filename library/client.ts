@@ -3,3 +3,5 @@ export type { Actor, ActorKind, Actors, AskOptions, QueryOptions, WatchOptions }
 export type { Client, ConnectOptions } from './client-types.ts';
 export { ActorError } from './errors.ts';
 export { connect } from './remote/connect.ts';
+export type { RunState, RunStatus, Workflow, WorkflowRun } from './workflow-types.ts';
+export { workflowRun } from './workflows/workflow-run.ts';

@@ -17,7 +17,7 @@ import { newLease, type StoredLease } from '../runtime/actor/lease.ts';
 import type { ActorTurn } from '../runtime/actor/turn.ts';
 import type { ErrorData } from '../runtime/base/errors.ts';
 import { timeOfId } from '../runtime/base/ids.ts';
-import type { ActorKind } from './actor-types.ts';
+import type { ActorKind, Effect } from './actor-types.ts';
 import { handlerMissing } from './codes.ts';
 import { decodeValue, type Encoded } from './values.ts';
 
@@ -62,6 +62,10 @@ export type EffectMessage = EffectStep & { readonly kind: string; readonly name:
 export type Delivery = Extract<EffectMessage, { step: 'deliver' }>;
 
 export const hasEffect = ({ effects = {} }: ActorKind, name: string): boolean => Object.hasOwn(effects, name);
+
+/** Marks an effect whose failure handler is the end of it. */
+export const hasNoDeadLetter: symbol = Symbol.for('ringpost.hasNoDeadLetter');
+export const leavesDeadLetter = (effect: Effect | undefined): boolean => !(hasNoDeadLetter in Object(effect));
 
 export function addEffect(turn: ActorTurn, id: string, name: string, input: Encoded, attempts = 0): void {
   turn.put([inputTable, id], [input]);
@@ -109,6 +113,7 @@ export function takeEffectStep(
   } else if ('result' in message.outcome || row.lease?.id === message.leaseId) {
     // A result counts even after its lease, because the work is done.
     const delivery = end(turn, id, row, message.outcome);
+    if (!leavesDeadLetter(kind.effects?.[name])) turn.deadLetter = null;
     if (message.asNotice) turn.tell({ kind: kind.name, key: turn.key }, delivery);
     else deliver(delivery);
   }

@@ -19,7 +19,13 @@ import type { Logger } from '../runtime/observe/logger.ts';
 import type { ReadableStore } from '../runtime/store/layered-store.ts';
 import type { ActorKind, Effect } from './actor-types.ts';
 import { effectFailed, effectInterrupted, effectTimedOut, nodeClosed } from './codes.ts';
-import type { EffectGrant, EffectMessage, EffectOutcome, EffectStep } from './effect-rows.ts';
+import {
+  type EffectGrant,
+  type EffectMessage,
+  type EffectOutcome,
+  type EffectStep,
+  leavesDeadLetter,
+} from './effect-rows.ts';
 import { ActorError, actorErrorOf } from './errors.ts';
 import { applicationError, describeThrown } from './handler-turn.ts';
 import { type ReadyEffect, ReadyEffects } from './ready-effects.ts';
@@ -237,7 +243,9 @@ export class EffectRunner {
       reason: error.text,
     };
     if (!error.transient || failures + 1 >= (effect.attemptsMax ?? defaults.attemptsMax)) {
-      log.error(fields, 'an effect has failed permanently; see "ringpost dead-letters list"');
+      if (leavesDeadLetter(effect))
+        log.error(fields, 'an effect has failed permanently; see "ringpost dead-letters list"');
+      else log.warn(fields, 'a step has failed permanently, and its workflow gets the error');
       return null;
     }
 

@@ -3,7 +3,7 @@ import { kindsMax } from '../cluster/membership/metadata/features.ts';
 import type { ActorKind as EngineKind, View as EngineView } from '../runtime/actor/actor.ts';
 import type { KindControl } from '../runtime/actor/control/protocol.ts';
 import type { ActorTurn as EngineTurn } from '../runtime/actor/turn.ts';
-import { type ErrorData, OperationError } from '../runtime/base/errors.ts';
+import { answerCall, type CallNotice } from './actor-calls.ts';
 import { type Role, tableOfRole } from './arguments.ts';
 import { cleanupTimer, removeOldIds, runOnce } from './caller-ids.ts';
 import { badArgument, badDefinition, handlerMissing } from './codes.ts';
@@ -19,7 +19,7 @@ import {
   runsWhilePaused,
   takeEffectStep,
 } from './effect-rows.ts';
-import { actorErrorOf } from './errors.ts';
+import { actorErrorOf, failureOf } from './errors.ts';
 import { requireReserve, requireSpace } from './full-store.ts';
 import {
   forgetInterruptedHandler,
@@ -31,7 +31,7 @@ import {
   putTimerPayload,
   takeTimerPayload,
 } from './handler-turn.ts';
-import type { ActorKind, EffectFailure, Turn, View } from './actor-types.ts';
+import type { ActorKind, Turn, View } from './actor-types.ts';
 import { decodeValue, type Encoded, encodedBytes } from './values.ts';
 
 /** The engine caches up to 48,000 rows, so they take about 200 MB at most. */
@@ -117,8 +117,9 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
       return answer;
     },
     query: (view, query: Message) => handle('query', view, query),
-    notice(turn: EngineTurn, notice: Message | EffectMessage) {
+    notice(turn: EngineTurn, notice: Message | EffectMessage | CallNotice) {
       if ('step' in notice) step(turn, notice);
+      else if ('caller' in notice) answerCall(turn, notice, () => handle(notice.role, turn, notice));
       else handle('notice', turn, notice);
       requireReserve(turn);
     },
@@ -135,9 +136,4 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
       requireReserve(turn);
     },
   };
-}
-
-function failureOf(error: ErrorData): EffectFailure {
-  const { code, message, data } = actorErrorOf(new OperationError(error));
-  return data === undefined ? { code, message } : { code, message, data };
 }

@@ -1,5 +1,6 @@
 /** The one error class that applications see, and the conversion to it. */
-import { explained, OperationError, problemOf } from '../runtime/base/errors.ts';
+import { type ErrorData, explained, OperationError, problemOf } from '../runtime/base/errors.ts';
+import type { EffectFailure } from './actor-types.ts';
 import { applicationCodePrefix, valueTooLarge } from './codes.ts';
 import { decodeValue, encodedBytes, encodeValue } from './values.ts';
 
@@ -67,4 +68,9 @@ export function actorErrorOf(error: unknown): ActorError {
     code === 'outcomeUnknown' ? explained({ problem: problemOf(error.data), fix: safeRetry }).text : error.message;
   const ownCode = code.startsWith(applicationCodePrefix) ? code.slice(applicationCodePrefix.length) : code;
   return new ActorError(ownCode, message, { transient, cause, data: dataOf(error.data.payload) });
+}
+
+export function failureOf(error: ErrorData): EffectFailure {
+  const { code, message, data } = actorErrorOf(new OperationError(error));
+  return data === undefined ? { code, message } : { code, message, data };
 }

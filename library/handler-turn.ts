@@ -12,6 +12,7 @@ import { OperationError } from '../runtime/base/errors.ts';
 import { InvariantError } from '../runtime/base/invariant.ts';
 import { limits } from '../runtime/base/limits.ts';
 import type { KeyPart } from '../runtime/store/keys.ts';
+import type { CallNotice } from './actor-calls.ts';
 import { keyBytes, requireActor, requireHandler, requireName, requireOptions, rowKeyParts } from './arguments.ts';
 import {
   applicationCodePrefix,
@@ -20,6 +21,7 @@ import {
   badValue,
   callInHandler,
   handlerFailed,
+  kindNotListed,
   rowTooNew,
   shown,
   turnEnded,
@@ -27,7 +29,7 @@ import {
 } from './codes.ts';
 import { addEffect, hasEffect } from './effect-rows.ts';
 import { ActorError, actorErrorOf, payloadOf } from './errors.ts';
-import type { ActorKind, EffectTurn, Key, RangeOptions, Row, View } from './actor-types.ts';
+import type { ActorKind, EffectTurn, Key, RangeOptions, Row, Turn, View } from './actor-types.ts';
 import { decodeValue, type Encoded, encodedBytes, encodeValue } from './values.ts';
 
 /** The first key part of an application's rows. `caller-ids.ts` and `effect-rows.ts` use others. */
@@ -249,6 +251,28 @@ export class HandlerTurn extends HandlerView implements EffectTurn {
     this.#run = run;
     this.#turn = turn;
     this.#listed = listed;
+  }
+
+  /** The earliest time that the cluster may have, for the library's own kinds. */
+  static earliestMs(turn: Turn): number {
+    return (turn as HandlerTurn).#turn.earliestMs;
+  }
+
+  /** Calls a command or a query, for the library's own kinds (`actor-calls.ts`). Returns the ID that the answer will have. */
+  static callActor(
+    given: Turn,
+    call: { kind: string; key: string; role: CallNotice['role']; name: string; input: unknown },
+  ): string {
+    const turn = given as HandlerTurn;
+    return turn.#run.guard(() => {
+      const { kind, key, role, name, input } = call;
+      if (!turn.#listed.has(kind)) throw kindNotListed(kind);
+
+      const caller = { kind: turn.#run.kind.name, key: turn.key, id: turn.#turn.newId() };
+      const notice: CallNotice = { kind: name, input: encodeValue(input, 'input'), role, caller };
+      turn.#turn.tell({ kind, key }, notice);
+      return caller.id;
+    });
   }
 
   put(key: Key, value: unknown): void {

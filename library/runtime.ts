@@ -22,6 +22,9 @@ export type {
 export { defineActor, defineEffect } from './define-actor.ts';
 export { ActorError } from './errors.ts';
 export type { ActorNode, ClientListenerOptions, LogEntry, NodeOptions } from './node-types.ts';
+export type { Flow, RunState, RunStatus, Signal, Workflow, WorkflowRun } from './workflow-types.ts';
+export { defineWorkflow } from './workflows/define-workflow.ts';
+export { workflowRun } from './workflows/workflow-run.ts';
 
 /** Opens, founds or joins a cluster, and resolves when this node accepts calls. @throws {ActorError} Nothing stays open then. */
 export async function startNode(options: NodeOptions): Promise<ActorNode> {

@@ -10,6 +10,8 @@ import { effectTimerPrefix, hasEffect } from '../effect-rows.ts';
 import { EffectRunner } from '../effect-runner.ts';
 import { readyEffectNames } from '../ready-effects.ts';
 import type { Simulation } from '../testing-types.ts';
+import { advancer } from '../workflows/advancer.ts';
+import { programOf } from '../workflows/define-workflow.ts';
 import type { Dice } from './random.ts';
 import type { NodePlace, SimNode } from './sim-node.ts';
 
@@ -58,10 +60,12 @@ export class MockEffects {
       fatal: (error) => events.fatal(error),
       log: {
         warn: () => undefined,
-        error: ({ kind, effect, reason, err }, text) => {
+        error: ({ kind, effect, code, reason, err }, text) => {
           if (err !== undefined) return events.bug(text, err);
 
-          const { failures = {} } = this.#kinds.find(({ name }) => name === kind)!;
+          const { failures = {}, effects } = this.#kinds.find(({ name }) => name === kind)!;
+          if (programOf(effects![effect as string]!) !== undefined)
+            return events.bug(`a run of ${shown(kind)} has stopped`, refused(code as string, reason as string));
           if (Object.hasOwn(failures, effect as string)) return;
           events.bug(`dead letter: effect ${shown(effect)} of ${shown(kind)}`, new Error(reason as string));
         },
@@ -71,6 +75,11 @@ export class MockEffects {
 
   #mocked(kind: ActorKind, { clock, events }: NodePlace): ActorKind {
     const entries = Object.entries(kind.effects ?? {}).map(([name, effect]) => {
+      // Each life of a node has its own executions. A lost result makes the run replay its history.
+      const program = programOf(effect);
+      if (program !== undefined)
+        return [name, { ...effect, run: advancer(program, (act) => clock.soon(act)) }] as const;
+
       const what = `effect "${name}" of "${kind.name}"`;
       const run: Effect['run'] = async (input, context) => {
         const mock = this.#mocks.get(`${kind.name} ${name}`);

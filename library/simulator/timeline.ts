@@ -5,6 +5,7 @@
  * Promises: between two events all promise jobs are run, so that code with promises in it is as deterministic as code
  * without; a paused or busy owner's events wait and keep their order; a dead owner's events never happen.
  */
+import { whenJobsAreDone } from '../../runtime/base/waiting.ts';
 import { sleep } from '../../runtime/base/waiting.ts';
 
 /** Whose event it is: a life of a node, a client, or the world itself. */
@@ -161,11 +162,3 @@ export class Timeline {
 }
 
 const isBefore = (a: Occurrence, b: Occurrence): boolean => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
-
-/**
- * Calls when no promise job is left. A tick asked for by a promise job runs only when all jobs are done, and costs no turn of
- * the real loop, which nothing here waits for.
- */
-function whenJobsAreDone(act: () => void): void {
-  queueMicrotask(() => process.nextTick(act));
-}

@@ -154,6 +154,15 @@ export class ActorTurn implements Turn {
     return puts.size > 0 || timerRows.size > 0 || tells.length > 0 || holds.length > 0 || events.length > 0;
   }
 
+  /** Forgets all that the handler has done, so that the turn can store its refusal instead. */
+  discardChanges(): void {
+    for (const changes of [this.puts, this.timerRows, this.bodiesNeeded]) changes.clear();
+    for (const changes of [this.timersSet, this.tells, this.events, this.holds]) changes.length = 0;
+    this.isAnnounced = false;
+    this.deadLetter = null;
+    this.newFeature = null;
+  }
+
   /** Returns null while the shard has space. It serves the kinds that judge a turn on a full disk by its changes. */
   shortage(): Shortage | null {
     return this.#shortage?.(this.#activation.shard) ?? null;

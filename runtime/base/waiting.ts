@@ -105,3 +105,8 @@ export async function abortAtDeadline<Value>(
     stop?.removeEventListener('abort', onStop);
   }
 }
+
+/** Calls `act` when no promise job is left, without a turn of the event loop. A tick that a job requests runs after all jobs. */
+export function whenJobsAreDone(act: () => void): void {
+  queueMicrotask(() => process.nextTick(act));
+}

@@ -1,0 +1,35 @@
+/**
+ * Calls from one actor to another, as a notice each way. So a command runs exactly once, however long its answer takes.
+ *
+ * The caller's kind gets the answer in its notice `answered`. Only workflows call. Their kind is new to a cluster, so no node of an
+ * earlier release receives a call.
+ */
+import type { ActorTurn } from '../runtime/actor/turn.ts';
+import { OperationError } from '../runtime/base/errors.ts';
+import { applicationCodePrefix } from './codes.ts';
+import { failureOf } from './errors.ts';
+import type { Message } from './handler-turn.ts';
+import { decodeValue, type Encoded, encodeValue } from './values.ts';
+import { encodeForHistory, type Outcome } from './workflows/history.ts';
+
+/** The field `caller` tells it from the notices of the application. */
+export interface CallNotice extends Message {
+  readonly role: 'command' | 'query';
+  readonly caller: { readonly kind: string; readonly key: string; readonly id: string };
+}
+
+/** Answers with the handler's result or refusal. Any other error is thrown, so that the call is retried like a notice. */
+export function answerCall(turn: ActorTurn, { caller: { id, ...caller } }: CallNotice, handle: () => Encoded): void {
+  let outcome: Outcome;
+  try {
+    outcome = { value: decodeValue(handle()) };
+    encodeForHistory(outcome.value, 'answer');
+  } catch (error) {
+    if (!(error instanceof OperationError) || !error.code.startsWith(applicationCodePrefix)) throw error;
+    turn.discardChanges();
+    outcome = { error: failureOf(error.data) };
+  }
+
+  const answer: Message = { kind: 'answered', input: encodeValue({ id, ...outcome }, 'answer') };
+  turn.tell(caller, answer);
+}
