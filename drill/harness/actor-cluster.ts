@@ -75,19 +75,30 @@ export class ActorProgram {
   }
 }
 
-/** Starts the programs with the options of `startNode`, and waits until each shard has all its replicas and its assigned leader. */
-export async function startActorCluster(path: URL, directory: string, count: number): Promise<ActorProgram[]> {
+/**
+ * Starts the programs with the options of `startNode`, and waits until each shard has all its replicas and its assigned leader.
+ * @param configOf returns the option `config` for the node at this index
+ */
+export async function startActorCluster(
+  path: URL,
+  directory: string,
+  count: number,
+  configOf?: (at: number, meshPorts: readonly number[]) => Promise<object>,
+): Promise<ActorProgram[]> {
   const programs: ActorProgram[] = [];
   const first = join(directory, 'n1');
-  const seed = `127.0.0.1:${await steadyPort()}`;
+  const ports: number[] = [];
+  while (ports.length < count) ports.push(await steadyPort());
+  const seed = `127.0.0.1:${ports[0]}`;
   try {
     for (let number = 1; number <= count; number++) {
       const mesh =
         number === 1
           ? { listen: seed }
-          : { listen: `127.0.0.1:${await steadyPort()}`, seeds: [seed], token: await createToken(first) };
+          : { listen: `127.0.0.1:${ports[number - 1]}`, seeds: [seed], token: await createToken(first) };
       const nodeId = `n${number}`;
-      const program = new ActorProgram(path, { nodeId, data: join(directory, nodeId), ...(count > 1 && mesh) });
+      const config = await configOf?.(number - 1, ports);
+      const program = new ActorProgram(path, { nodeId, data: join(directory, nodeId), config, ...(count > 1 && mesh) });
       programs.push(program);
       await program.start();
     }
