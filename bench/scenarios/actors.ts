@@ -1,4 +1,4 @@
-/** `actors`: durable counter updates with `ringpost/runtime` and with etcd, in alternating rounds. */
+/** `actors`: durable counter updates with `ringpost/runtime` and with etcd, in alternating rounds, and workflow steps beside Restate. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { processTreeCost, readProc, rssAnonBytesOf, totalCost } from '../../drill/harness/processes.ts';
 import { findTool } from '../../drill/harness/tools.ts';
 import type { UpdateLoad } from '../actors/updates.ts';
+import { measureWorkflowSteps, type Processes } from '../actors/workflow-steps.ts';
 import { sum } from '../measure/comparison.ts';
 import { ringpostVersion } from '../measure/machine.ts';
 import { median } from '../measure/medians.ts';
@@ -32,10 +33,8 @@ interface Round extends Omit<LatencySummary, 'maxMs'> {
   readonly cpuUs: number;
 }
 
-type Processes = { kill(): Promise<void> }[];
-
 export const actors: Scenario = {
-  what: 'durable updates of one hot actor and of many with ringpost/runtime, beside etcd',
+  what: 'durable updates of one hot actor and of many with ringpost/runtime, beside etcd; workflow steps, beside Restate',
   defaults: { sessions: [3, 300], sizesKib: [1], modes: ['open'], nodes: [1, 3], rounds: 3, seconds: 3 },
   async run(settings, progress) {
     const etcd = findTool('etcd');
@@ -53,11 +52,15 @@ export const actors: Scenario = {
           rows.push(...(await compare(settings, stores, keyCount, progress)));
       });
     }
+    const workflows = await inDirectory(settings, (directory, started) =>
+      measureWorkflowSteps(settings, directory, started, progress),
+    );
     const heads = ['nodes', 'actors', 'callers', 'store', 'updates/s', 'of etcd', 'p50 ms', 'p99 ms', 'cpu µs/update'];
     return {
       servers: [`ringpost ${ringpostVersion()}`, execFileSync(etcd, ['--version']).toString().split('\n')[0]!],
       tables: [
         { title: 'durable updates, medians of the rounds', heads, rows },
+        workflows,
         {
           title: 'one node, from the start of its process',
           heads: ['start', 'ms', 'RSS MiB', 'RssAnon MiB'],
