@@ -34,13 +34,13 @@ export function kindGateOf(
       if (has(enabled, kind, rowVersion)) return null;
       return kindNotReady(kind, rowVersion, lacking(versionsByNode(nodes), kind, rowVersion));
     },
-    featureRefusal(feature): OperationError | null {
+    featureRefusal(feature, since = '0.3.0'): OperationError | null {
       const { map } = membership;
-      if (isOn(map, '0.3.0')) return null;
+      if (isOn(map, since)) return null;
 
-      const behind = map?.nodes.filter(({ state, started }) => state !== 'removed' && !isOn(started, '0.3.0')) ?? [];
+      const behind = map?.nodes.filter(({ state, started }) => state !== 'removed' && !isOn(started, since)) ?? [];
       return tryLater('kindNotReady', {
-        problem: `${feature} need Ringpost 0.3.0 on every node. Nothing was changed.`,
+        problem: `${feature} need Ringpost ${since} on every node. Nothing was changed.`,
         fix: `upgrade ${behind.map(({ id }) => id).join(', ')}.`,
       });
     },

@@ -9,6 +9,7 @@ import type { OperationError } from '../base/errors.ts';
 import { type LogIndex, logIndex, type ShardId, timeOrderedId } from '../base/ids.ts';
 import type { Random } from '../base/random.ts';
 import { encodeRow } from '../codec/row.ts';
+import type { FeatureFlag } from '../node/feature-flags.ts';
 import { isCoveredKind } from '../store/body-locations.ts';
 import { bodyHeadKey } from '../store/body-rows.ts';
 import { runningAttempt, skipIfCold } from '../store/cold-reads.ts';
@@ -42,8 +43,8 @@ export interface KindGate {
   isOpen(): boolean;
   /** Returns `kindNotReady` until all nodes have the kind and, for a write, this node's row version of it. */
   refusal(kind: string, isWrite: boolean): OperationError | null;
-  /** Returns `kindNotReady` until all nodes run 0.3.0. See `ActorTurn.newFeature`. */
-  featureRefusal?(feature: string): OperationError | null;
+  /** Returns `kindNotReady` until all nodes run that release, by default 0.3.0. See `ActorTurn.newFeature`. */
+  featureRefusal?(feature: string, since?: FeatureFlag): OperationError | null;
 }
 
 export interface TurnRunnerOptions {
@@ -262,7 +263,10 @@ function requireReadableByAll(gate: KindGate, { kind }: Activation, turn: ActorT
   if (isWrite || turn.commandId !== null) requireKind(gate, kind.kind, isWrite);
   for (const tell of turn.tells) requireKind(gate, tell.kind, false);
 
-  const refusal = turn.newFeature === null ? null : gate.featureRefusal?.(turn.newFeature);
+  const { newFeature, laterFeature } = turn;
+  const refusal =
+    (laterFeature && gate.featureRefusal?.(laterFeature.name, laterFeature.since)) ??
+    (newFeature === null ? null : gate.featureRefusal?.(newFeature));
   if (refusal != null) throw refusal;
 }
 

@@ -6,6 +6,7 @@ import type { ErrorData } from '../base/errors.ts';
 import type { LogIndex, ShardId } from '../base/ids.ts';
 import { RowFields } from '../codec/row-fields.ts';
 import { CorruptRowError, decodeRow, encodeRow, rowHeaderBytes } from '../codec/row.ts';
+import type { FeatureFlag } from '../node/feature-flags.ts';
 import { joinKey, type KeyPart, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { SpaceLimit } from '../store/space-guard.ts';
@@ -117,6 +118,8 @@ export class ActorTurn implements Turn {
   deadLetter: { readonly notice: Tell['notice']; readonly error: ErrorData } | null = null;
   /** Names what the turn stores that a node before 0.3.0 would mishandle. The turn is refused while the cluster has such a node. */
   newFeature: string | null = null;
+  /** The same for a feature of a later release. */
+  laterFeature: { readonly name: string; readonly since: FeatureFlag } | null = null;
   /** Bodies that must be stored when this turn commits. */
   readonly bodiesNeeded = new Set<string>();
   readonly #activation: Activation;
