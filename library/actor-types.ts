@@ -49,6 +49,14 @@ export interface Turn extends View {
   clearTimer(name: string): void;
 }
 
+/** The times at which a timer repeats. */
+export interface Schedule {
+  /** Five fields such as `30 9 * * MON-FRI`, six with the second first, or a name such as `@daily`. */
+  readonly cron: string;
+  /** An IANA name such as `Europe/Berlin`. Default: `UTC`. */
+  readonly timeZone?: string | undefined;
+}
+
 /** The turn of a kind that has effects. */
 export interface EffectTurn<E = Effects> extends Turn {
   /** Runs the effect at least once after this turn is committed. Returns its idempotency key. */

@@ -28,10 +28,12 @@ import {
   HandlerView,
   type Message,
   ownTimerName,
-  putTimerPayload,
+  restoreTimer,
+  takeTimer,
   takeTimerPayload,
 } from './handler-turn.ts';
 import type { ActorKind, Turn, View } from './actor-types.ts';
+import { advanceSchedule, repairSchedules, scheduledTimer } from './schedule-rows.ts';
 import { decodeValue, type Encoded, encodedBytes } from './values.ts';
 
 /** The engine caches up to 48,000 rows, so they take about 200 MB at most. */
@@ -41,8 +43,8 @@ const control: KindControl = {
   whilePaused: (command: Message | EffectMessage) => ('step' in command && runsWhilePaused(command) ? command : null),
   timerName: (stored) =>
     stored === cleanupTimer || stored.startsWith(effectTimerPrefix) ? null : ownTimerName(stored),
-  takeTimer: takeTimerPayload,
-  restoreTimer: putTimerPayload,
+  takeTimer,
+  restoreTimer,
   nextEffect,
   cancelEffect,
 };
@@ -97,6 +99,7 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
     kind: kind.name,
     control,
     ...(kind.effects && { indexedRows: effectIndex }),
+    ...(kind.timer && { repairTimes: repairSchedules }),
     // The version of the library's format. Each row holds the application's version.
     rowVersion: 1,
     // `full-store.ts` decides after the handler has run.
@@ -131,7 +134,11 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
       const run = new HandlerRun(kind, 'timer', name);
       if (kind.timer === undefined) throw handlerMissing(run.description);
 
-      const payload = decodeValue(takeTimerPayload(turn, storedName));
+      // A schedule advances first, so that the handler can clear or replace it.
+      const scheduled = scheduledTimer(turn, storedName);
+      if (scheduled !== undefined && !advanceSchedule(turn, storedName, scheduled)) return;
+
+      const payload = decodeValue(scheduled?.payload ?? takeTimerPayload(turn, storedName));
       HandlerRun.complete(run, () => kind.timer!(new HandlerTurn(run, turn, listed), name, payload));
       requireReserve(turn);
     },

@@ -29,7 +29,15 @@ import {
 } from './codes.ts';
 import { addEffect, hasEffect } from './effect-rows.ts';
 import { ActorError, actorErrorOf, payloadOf } from './errors.ts';
-import type { ActorKind, EffectTurn, Key, RangeOptions, Row, Turn, View } from './actor-types.ts';
+import type { ActorKind, EffectTurn, Key, RangeOptions, Row, Schedule, Turn, View } from './actor-types.ts';
+import {
+  newSchedule,
+  payloadTable,
+  putSchedule,
+  type ScheduledTimer,
+  scheduledTimer,
+  setScheduleMethod,
+} from './schedule-rows.ts';
 import { decodeValue, type Encoded, encodedBytes, encodeValue } from './values.ts';
 
 /** The first key part of an application's rows. `caller-ids.ts` and `effect-rows.ts` use others. */
@@ -60,22 +68,31 @@ const messageLengthMax = 2_000;
 const storedTimerName = (name: string): string => (name.startsWith('$') ? `$${name}` : name);
 export const ownTimerName = (stored: string): string => (stored.startsWith('$') ? stored.slice(1) : stored);
 
-/** The row `[payloadTable, stored name]` exists while a timer with a payload is set. */
-const payloadTable = 'p';
-
 /** Returns the payload of a timer, or undefined. */
 export const timerPayload = (view: Pick<EngineView, 'get'>, storedName: string): unknown =>
-  decodeValue(view.get<[Encoded]>([payloadTable, storedName])?.[0] ?? '');
+  decodeValue(view.get<[Encoded]>([payloadTable, storedName])?.at(-1) ?? '');
 
 /** Removes the payload of a timer, and returns it. */
 export function takeTimerPayload(turn: EngineTurn, storedName: string): Encoded {
   const row = turn.peek<[Encoded]>([payloadTable, storedName]);
   if (row !== undefined) turn.delete([payloadTable, storedName]);
-  return row?.[0] ?? '';
+  return row?.at(-1) ?? '';
 }
 
-export function putTimerPayload(turn: EngineTurn, storedName: string, payload: Encoded): void {
+function putTimerPayload(turn: EngineTurn, storedName: string, payload: Encoded): void {
   if (payload !== '') turn.put([payloadTable, storedName], [payload]);
+}
+
+/** Removes the payload and the schedule of a timer that becomes a dead letter, and returns them. */
+export function takeTimer(turn: EngineTurn, storedName: string): Encoded | ScheduledTimer {
+  const scheduled = scheduledTimer(turn, storedName);
+  const payload = takeTimerPayload(turn, storedName);
+  return scheduled ?? payload;
+}
+
+export function restoreTimer(turn: EngineTurn, storedName: string, taken: Encoded | ScheduledTimer): void {
+  if (typeof taken === 'object' && 'schedule' in taken) putSchedule(turn, storedName, taken);
+  else putTimerPayload(turn, storedName, taken);
 }
 
 let running: HandlerRun | null = null;
@@ -85,9 +102,9 @@ export function forgetInterruptedHandler(): void {
 }
 
 /** A call from a handler would re-enter the engine, and would take effect even if the turn did not. */
-export function refuseInHandler(): void {
+export function refuseInHandler(refusal: () => Error = callInHandler): void {
   running?.guard(() => {
-    throw callInHandler();
+    throw refusal();
   });
 }
 
@@ -342,6 +359,21 @@ export class HandlerTurn extends HandlerView implements EffectTurn {
       this.#spend(keyBytes([name]) + encodedBytes(encoded));
       this.#turn.newFeature = 'Timer payloads';
       putTimerPayload(this.#turn, storedTimerName(name), encoded);
+    });
+  }
+
+  [setScheduleMethod](name: string, given: Schedule, payload: unknown): void {
+    this.#run.guard(() => {
+      const { kind } = this.#run;
+      if (kind.timer === undefined) throw unknownHandler(kind.name, 'timer handler', []);
+      requireName('timer name', name);
+      requireOptions(given, ['cron', 'timeZone']);
+
+      const schedule = newSchedule(given, scheduledTimer(this.#turn, storedTimerName(name)), this.nowMs);
+      const encoded = encodeValue(payload, 'payload');
+      putSchedule(this.#turn, this.#changedTimer(name), { schedule, payload: encoded });
+      this.#spend(keyBytes([name, schedule.cron, schedule.timeZone]) + encodedBytes(encoded));
+      this.#turn.laterFeature = { name: 'Schedules', since: '0.4.0' };
     });
   }
 

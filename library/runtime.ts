@@ -15,6 +15,7 @@ export type {
   QueryOptions,
   RangeOptions,
   Row,
+  Schedule,
   Turn,
   View,
   WatchOptions,
@@ -25,6 +26,7 @@ export type { ActorNode, ClientListenerOptions, LogEntry, NodeOptions } from './
 export type { Flow, RunState, RunStatus, Signal, Workflow, WorkflowRun } from './workflow-types.ts';
 export { defineWorkflow } from './workflows/define-workflow.ts';
 export { workflowRun } from './workflows/workflow-run.ts';
+export { nextCronTime, setSchedule } from './schedules.ts';
 
 /** Opens, founds or joins a cluster, and resolves when this node accepts calls. @throws {ActorError} Nothing stays open then. */
 export async function startNode(options: NodeOptions): Promise<ActorNode> {

@@ -13,6 +13,7 @@ import {
 import { adminRow } from '../../runtime/admin/admin-row.ts';
 import { commandFor } from '../../runtime/cli/endpoint-calls.ts';
 import { formatTime, safeText } from '../../runtime/cli/units.ts';
+import type { Schedule } from '../actor-types.ts';
 import { isApplicationKind } from '../define-actor.ts';
 import type { Section } from './actor-pages.ts';
 import { actorPage } from './services.ts';
@@ -53,9 +54,16 @@ function brief(value: unknown): string {
   return json.length > shownCharactersMax ? `${json.slice(0, shownCharactersMax).toWellFormed()}…` : json;
 }
 
+const scheduleText = ({ cron, timeZone }: Schedule): string => `repeats ${brief(cron)} in ${timeZone}`;
+
 const cellsOf: Readonly<Record<Section, (item: Item) => string[]>> = {
   rows: ({ key, version, value }) => [JSON.stringify(key), `v${brief(version)}`, brief(value)],
-  timers: ({ name, dueMs, payload }) => [brief(name), formatTime(dueMs as number), brief(payload)],
+  timers: ({ name, dueMs, schedule, payload }) => [
+    brief(name),
+    formatTime(dueMs as number),
+    ...(schedule === undefined ? [] : [scheduleText(schedule as Schedule)]),
+    brief(payload),
+  ],
   effects: ({ idempotencyKey, name, state, node, retryAtMs, attempts, input, lastError }) => [
     idempotencyKey as string,
     name as string,

@@ -22,6 +22,7 @@ import {
 import { pendingEffect, stateTable } from '../effect-rows.ts';
 import { actorErrorOf } from '../errors.ts';
 import { ownTimerName, rowTable, type StoredRow, timerPayload } from '../handler-turn.ts';
+import { shownSchedule } from '../schedule-rows.ts';
 import { decodeValue } from '../values.ts';
 
 export type Section = 'rows' | 'timers' | 'effects';
@@ -62,7 +63,11 @@ const readers: Readonly<Record<Section, SectionReader>> = {
   timers: {
     prefix: (...actor) => rowKey([keyspace.timerName, ...actor]),
     identity: ([name]) => ({ name: ownTimerName(name as string) }),
-    content: (dueMs, [name], view) => ({ dueMs, payload: timerPayload(view, name as string) }),
+    content: (dueMs, [name], view) => ({
+      dueMs,
+      payload: timerPayload(view, name as string),
+      schedule: shownSchedule(view, name as string),
+    }),
   },
   effects: {
     prefix: (...actor) => rowKey([keyspace.state, ...actor, stateTable]),
