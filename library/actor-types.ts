@@ -87,6 +87,16 @@ export interface Effect<In = Unchecked, Result = unknown> {
   readonly backoffMsMax?: number | undefined;
   /** The number of attempts that one node runs at a time. Default: 16. */
   readonly concurrency?: number | undefined;
+  /** Bounds the attempts of all nodes together. Default: none. */
+  readonly limit?: EffectLimit | undefined;
+}
+
+/** Bounds on the attempts of one effect in the whole cluster. Further attempts wait. */
+export interface EffectLimit {
+  /** The number of attempts that run at a time. */
+  readonly running?: number | undefined;
+  /** The number of attempts that start within any second. */
+  readonly perSecond?: number | undefined;
 }
 
 /** The last error of an effect that has become a dead letter. It is plain data, so it can be stored. */

@@ -6,7 +6,7 @@ import { dayMs, hourMs } from '../runtime/base/durations.ts';
 import { tieringKind } from '../runtime/store/keys.ts';
 import { asyncHandler, badDefinition, shown } from './codes.ts';
 import { actorErrorOf } from './errors.ts';
-import type { ActorKind, DefineActor, DefineEffect, Effect } from './actor-types.ts';
+import type { ActorKind, DefineActor, DefineEffect, Effect, EffectLimit } from './actor-types.ts';
 import { isPlainObject } from './values.ts';
 
 /** A new built-in kind must have a name that this does not match, such as one with a dot. */
@@ -106,9 +106,9 @@ function checkedEffect(kind: string, name: string, effect: Effect): Effect {
   }
 
   for (const [option, value] of Object.entries(effect) as [string, number | undefined][]) {
-    if (option === 'run') continue;
+    if (option === 'run' || option === 'limit') continue;
     if (!Object.hasOwn(effectOptionsMax, option)) {
-      const fix = `use run, ${Object.keys(effectOptionsMax).join(', ')}.`;
+      const fix = `use run, limit, ${Object.keys(effectOptionsMax).join(', ')}.`;
       throw badDefinition(`The ${what} has the unknown property ${shown(option)}.`, fix);
     }
 
@@ -117,7 +117,17 @@ function checkedEffect(kind: string, name: string, effect: Effect): Effect {
       throw badDefinition(`Invalid ${option} of the ${what}: ${shown(value)}.`, `use an integer from 1 to ${max}.`);
     }
   }
-  return Object.freeze({ ...effect });
+  return Object.freeze({ ...effect, ...(effect.limit !== undefined && { limit: checkedLimit(what, effect.limit) }) });
+}
+
+function checkedLimit(what: string, limit: EffectLimit): EffectLimit {
+  const isValid = ([name, value]: [string, unknown]): boolean =>
+    ['running', 'perSecond'].includes(name) &&
+    (value === undefined || (Number.isSafeInteger(value) && (value as number) >= 1));
+  if (isPlainObject(limit) && Object.entries(limit).every(isValid)) return Object.freeze({ ...limit });
+
+  const fix = 'use { running, perSecond }, with an integer of at least 1 for one or both.';
+  throw badDefinition(`Invalid limit of the ${what}: ${shown(limit)}.`, fix);
 }
 
 function checkedHandlers<Table extends object>(kind: string, role: string, table: Table = {} as Table): Table {

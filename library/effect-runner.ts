@@ -28,6 +28,7 @@ import {
 } from './effect-rows.ts';
 import { ActorError, actorErrorOf } from './errors.ts';
 import { applicationError, describeThrown } from './handler-turn.ts';
+import { LimitPermits, type Permit } from './limit-permits.ts';
 import { type ReadyEffect, ReadyEffects } from './ready-effects.ts';
 import { decodeValue, encodeValue } from './values.ts';
 
@@ -53,6 +54,8 @@ interface Queue {
   readonly name: string;
   readonly effect: Effect;
   readonly ready: ReadyEffects;
+  /** Null for an effect without a limit. */
+  readonly permits: LimitPermits | null;
   /** The IDs that have a slot. */
   readonly active: Set<string>;
   isScheduled: boolean;
@@ -97,7 +100,8 @@ export class EffectRunner {
 
       const queues = Object.entries(effects).map(([name, effect]): Queue => {
         const ready = new ReadyEffects(store, serves, kind, name);
-        return { kind, name, effect, ready, active: new Set(), isScheduled: false, warnedMs: -Infinity };
+        const permits = this.#permitsOf(kind, name, effect);
+        return { kind, name, effect, ready, permits, active: new Set(), isScheduled: false, warnedMs: -Infinity };
       });
       this.#queues.push(...queues);
       this.#unwatch.push(engine.watchAnnounced(kind, (key) => this.#check(queues, shardOf(kind, key, shardCount)), 0));
@@ -109,6 +113,7 @@ export class EffectRunner {
   /** Starts no further attempt, and no longer counts transient errors as failures. */
   drain(): void {
     this.#isStopping = true;
+    void this.#drainPermits();
   }
 
   /** Lets the running attempts finish for a moment. Then aborts them, and gives their leases back. */
@@ -116,14 +121,24 @@ export class EffectRunner {
     this.drain();
     await waitAtMost(this.#o.clock, stopping.finishMs, Promise.all(this.#jobs));
     this.abort();
-    await waitAtMost(this.#o.clock, stopping.releaseMs, Promise.all(this.#jobs));
+    const released = Promise.all(this.#jobs).then(() => this.#drainPermits());
+    await waitAtMost(this.#o.clock, stopping.releaseMs, released);
   }
 
   abort(): void {
-    this.#isStopping = true;
+    this.drain();
     this.#cancelSweep?.();
     for (const unwatch of this.#unwatch.splice(0)) unwatch();
     this.#abort.abort(actorErrorOf(nodeClosed()));
+  }
+
+  #permitsOf(kind: string, name: string, { limit, timeoutMs = defaults.timeoutMs }: Effect): LimitPermits | null {
+    if (limit?.running === undefined && limit?.perSecond === undefined) return null;
+    return new LimitPermits({ ...this.#o, kind, name, limit: { ...limit }, timeoutMs, client: this.#client });
+  }
+
+  async #drainPermits(): Promise<void> {
+    await Promise.all(this.#queues.flatMap(({ permits }) => (permits === null ? [] : [permits.drain()])));
   }
 
   #sweep(): void {
@@ -168,32 +183,41 @@ export class EffectRunner {
   #start(job: Job): void {
     const { queue, id, actorKey } = job;
     queue.active.add(id);
-    const ended: Promise<void> = this.#work(job)
-      .catch(this.#o.fatal)
-      .then(() => {
-        this.#jobs.delete(ended);
-        queue.active.delete(id);
-        // The effect may be ready again, and was skipped while it had a slot.
-        this.#check([queue], shardOf(queue.kind, actorKey, this.#o.shardCount));
-      });
+    const work = queue.permits === null ? this.#work(job) : this.#workWithin(queue.permits, job);
+    const ended: Promise<void> = work.catch(this.#o.fatal).then(() => {
+      this.#jobs.delete(ended);
+      queue.active.delete(id);
+      // The effect may be ready again, and was skipped while it had a slot.
+      this.#check([queue], shardOf(queue.kind, actorKey, this.#o.shardCount));
+    });
     this.#jobs.add(ended);
   }
 
-  async #work(job: Job): Promise<void> {
+  /** The permit comes before the claim, so the wait uses up no lease and no attempt. */
+  async #workWithin(permits: LimitPermits, job: Job): Promise<void> {
+    const permit = await permits.take();
+    if (permit !== null) await this.#work(job, permit).finally(() => permit.end());
+  }
+
+  async #work(job: Job, permit?: Permit): Promise<void> {
     const { clock, node, losesResult } = this.#o;
     const { timeoutMs = defaults.timeoutMs } = job.queue.effect;
     const sentMs = clock.monotonicMs();
     const leaseMs = claimMs + timeoutMs + reportMs;
     const grant = await this.#send(job, { step: 'claim', node, leaseMs }).catch(fallback(null));
-    if (grant === null) return this.#pause();
+    if (grant === null) {
+      permit?.end();
+      return this.#pause();
+    }
 
     const { leaseId } = grant;
     const release = (): Promise<void> => this.#report(job, { step: 'retry', leaseId, delayMs: 0, error: null });
     const leftMs = Math.min(timeoutMs, sentMs + claimMs + timeoutMs - clock.monotonicMs());
     // After a slow claim, such as one during a failover, the attempt would time out through no fault of its own.
-    if (leftMs < timeoutMs / 2 || this.#isStopping) return release();
+    if (leftMs < timeoutMs / 2 || this.#isStopping || permit?.start() === false) return release();
 
     const outcome = await this.#attempt(job, grant, leftMs);
+    permit?.end();
     // A stop is not the fault of the effect.
     const isRepeated = 'error' in outcome ? this.#isStopping && outcome.error.transient : losesResult?.() === true;
     if (isRepeated) return release();

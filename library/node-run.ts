@@ -20,6 +20,7 @@ import type { ActorKind as Definition } from './actor-types.ts';
 import { serveAdmin } from './admin.ts';
 import type { LibraryConfig } from './config.ts';
 import { effectService } from './effect-service.ts';
+import { limitActor } from './limit-actor.ts';
 import { backupSchedule, operationsOf } from './operations/services.ts';
 import type { ServeClients } from './remote/listener.ts';
 
@@ -50,7 +51,7 @@ export interface NodeRun {
   stop(): Promise<void>;
 }
 
-export const systemKinds: readonly ActorKind[] = [clusterActor, backupSchedule];
+export const systemKinds: readonly ActorKind[] = [clusterActor, backupSchedule, limitActor];
 
 const metrics = [runtimeMetrics, clusterMetrics, scrubMetrics, clockMetrics, discoveryMetrics];
 

@@ -10,6 +10,7 @@ export type {
   Effect,
   EffectContext,
   EffectFailure,
+  EffectLimit,
   EffectTurn,
   Key,
   QueryOptions,

@@ -8,6 +8,7 @@ import type { ActorKind } from '../../runtime/actor/actor.ts';
 import { errorData } from '../../runtime/base/errors.ts';
 import type { ActorKind as Definition } from '../actor-types.ts';
 import { applicationCodePrefix } from '../codes.ts';
+import { limitActor } from '../limit-actor.ts';
 import type { FaultKind } from '../testing-types.ts';
 import { assembleNode, openNode } from './assemble-node.ts';
 import { ClientNet } from './client-net.ts';
@@ -67,7 +68,7 @@ export class ApplicationWorld extends ClusterWorld {
 
   protected run(machine: Machine, life: Life, boot: Boot): void {
     if (life.isOver) return;
-    const kinds: ActorKind[] = [clusterActor, ...this.#kinds.map((kind) => this.#observed(kind, machine))];
+    const kinds: ActorKind[] = [clusterActor, limitActor, ...this.#kinds.map((kind) => this.#observed(kind, machine))];
     const place = this.placeOf(machine, life, boot, new Map(kinds.map((kind) => [kind.kind, kind])));
     machine.node = assembleNode(place, openNode(place));
     if (this.effects.isUsed) this.effects.startRunner(place, machine.node);
