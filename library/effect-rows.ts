@@ -17,6 +17,7 @@ import { newLease, type StoredLease } from '../runtime/actor/lease.ts';
 import type { ActorTurn } from '../runtime/actor/turn.ts';
 import type { ErrorData } from '../runtime/base/errors.ts';
 import { timeOfId } from '../runtime/base/ids.ts';
+import { keyParts } from '../runtime/store/keys.ts';
 import type { ActorKind, Effect } from './actor-types.ts';
 import { handlerMissing } from './codes.ts';
 import { decodeValue, type Encoded } from './values.ts';
@@ -43,6 +44,15 @@ interface EffectRow {
 export interface EffectGrant extends Pick<EffectRow, 'attempts' | 'failures' | 'interruptions'> {
   readonly leaseId: string;
   readonly input: Encoded;
+  /** The effect's ID, if the runner has not asked for it by that. */
+  readonly id?: string;
+}
+
+/** A free slot for an effect that the handler of an outcome may start. That turn then also claims it, which saves a commit. */
+export interface SlotOffer {
+  readonly name: string;
+  readonly node: string;
+  readonly leaseMs: number;
 }
 
 export type EffectOutcome = { readonly result: Encoded } | { readonly error: ErrorData };
@@ -52,7 +62,13 @@ export type EffectStep =
   /** Without an error, the attempt does not count as a failure. */
   | { readonly step: 'retry'; readonly leaseId: string; readonly delayMs: number; readonly error: ErrorData | null }
   /** `asNotice` leaves the handler to a notice, which is retried and then kept as a dead letter. */
-  | { readonly step: 'end'; readonly leaseId: string; readonly outcome: EffectOutcome; readonly asNotice: boolean }
+  | {
+      readonly step: 'end';
+      readonly leaseId: string;
+      readonly outcome: EffectOutcome;
+      readonly asNotice: boolean;
+      readonly offer?: SlotOffer;
+    }
   | { readonly step: 'deliver'; readonly input: Encoded; readonly outcome: EffectOutcome }
   | { readonly step: 'restart'; readonly input: Encoded; readonly attempts: number };
 
@@ -63,9 +79,17 @@ export type Delivery = Extract<EffectMessage, { step: 'deliver' }>;
 
 export const hasEffect = ({ effects = {} }: ActorKind, name: string): boolean => Object.hasOwn(effects, name);
 
-/** Marks an effect whose failure handler is the end of it. */
-export const hasNoDeadLetter: symbol = Symbol.for('ringpost.hasNoDeadLetter');
-export const leavesDeadLetter = (effect: Effect | undefined): boolean => !(hasNoDeadLetter in Object(effect));
+/** The options that only the effects of workflows have. */
+export interface OwnOptions {
+  /** True if the failure handler is the end of the effect. */
+  readonly hasNoDeadLetter?: boolean;
+  /** Returns the effect that the handler of this outcome is likely to start. */
+  readonly followedBy?: (outcome: EffectOutcome) => string | undefined;
+}
+
+export const ownOptions: unique symbol = Symbol.for('ringpost.effectOptions');
+export const ownOptionsOf = (effect: Effect | undefined): OwnOptions =>
+  (effect as { [ownOptions]?: OwnOptions } | undefined)?.[ownOptions] ?? {};
 
 export function addEffect(turn: ActorTurn, id: string, name: string, input: Encoded, attempts = 0): void {
   turn.put([inputTable, id], [input]);
@@ -113,11 +137,26 @@ export function takeEffectStep(
   } else if ('result' in message.outcome || row.lease?.id === message.leaseId) {
     // A result counts even after its lease, because the work is done.
     const delivery = end(turn, id, row, message.outcome);
-    if (!leavesDeadLetter(kind.effects?.[name])) turn.deadLetter = null;
+    if (ownOptionsOf(kind.effects?.[name]).hasNoDeadLetter === true) turn.deadLetter = null;
     if (message.asNotice) turn.tell({ kind: kind.name, key: turn.key }, delivery);
     else deliver(delivery);
+    if (message.offer !== undefined) return claimStarted(turn, message.offer);
   }
   return null;
+}
+
+/** Claims the first effect of that name which this turn has started. */
+function claimStarted(turn: ActorTurn, { name, node, leaseMs }: SlotOffer): EffectGrant | null {
+  const ready = [...turn.puts].filter(([key, value]) => typeof value === 'string' && keyParts(key)[4] === readyTable);
+  const [key] = ready.find(([, value]) => value === name) ?? [];
+  if (key === undefined) return null;
+
+  const id = keyParts(key).at(-1) as string;
+  const grant = claim(turn, id, turn.get<EffectRow>([stateTable, id])!, newLease(turn, node, leaseMs))!;
+  // The row has never been stored, so it needs no deletion.
+  turn.puts.delete(key);
+  turn.isAnnounced = ready.length > 1;
+  return { ...grant, id };
 }
 
 function claim(turn: ActorTurn, id: string, row: EffectRow, lease: StoredLease): EffectGrant | null {

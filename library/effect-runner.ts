@@ -24,7 +24,7 @@ import {
   type EffectMessage,
   type EffectOutcome,
   type EffectStep,
-  leavesDeadLetter,
+  ownOptionsOf,
 } from './effect-rows.ts';
 import { ActorError, actorErrorOf } from './errors.ts';
 import { applicationError, describeThrown } from './handler-turn.ts';
@@ -58,12 +58,21 @@ interface Queue {
   readonly permits: LimitPermits | null;
   /** The IDs that have a slot. */
   readonly active: Set<string>;
+  /** The slots that are offered to the handlers of outcomes. */
+  offered: number;
   isScheduled: boolean;
   warnedMs: number;
 }
 
 interface Job extends ReadyEffect {
   readonly queue: Queue;
+  /** Set if the turn that started the effect has claimed it. */
+  readonly claimed?: Claim;
+}
+
+interface Claim {
+  readonly sentMs: number;
+  readonly grant: EffectGrant | null;
 }
 
 const defaults = { timeoutMs: 30_000, attemptsMax: 25, backoffMs: 1_000, backoffMsMax: 600_000, concurrency: 16 };
@@ -101,7 +110,17 @@ export class EffectRunner {
       const queues = Object.entries(effects).map(([name, effect]): Queue => {
         const ready = new ReadyEffects(store, serves, kind, name);
         const permits = this.#permitsOf(kind, name, effect);
-        return { kind, name, effect, ready, permits, active: new Set(), isScheduled: false, warnedMs: -Infinity };
+        return {
+          kind,
+          name,
+          effect,
+          ready,
+          permits,
+          active: new Set(),
+          offered: 0,
+          isScheduled: false,
+          warnedMs: -Infinity,
+        };
       });
       this.#queues.push(...queues);
       this.#unwatch.push(engine.watchAnnounced(kind, (key) => this.#check(queues, shardOf(kind, key, shardCount)), 0));
@@ -121,8 +140,13 @@ export class EffectRunner {
     this.drain();
     await waitAtMost(this.#o.clock, stopping.finishMs, Promise.all(this.#jobs));
     this.abort();
-    const released = Promise.all(this.#jobs).then(() => this.#drainPermits());
+    const released = this.#jobsEnded().then(() => this.#drainPermits());
     await waitAtMost(this.#o.clock, stopping.releaseMs, released);
+  }
+
+  /** The end of a job can start another. */
+  async #jobsEnded(): Promise<void> {
+    while (this.#jobs.size > 0) await Promise.all(this.#jobs);
   }
 
   abort(): void {
@@ -154,8 +178,8 @@ export class EffectRunner {
     }
   }
 
-  #mayStart({ ready, active, effect }: Queue): boolean {
-    return !this.#isStopping && ready.mayHaveMore && active.size < (effect.concurrency ?? defaults.concurrency);
+  #mayStart(queue: Queue): boolean {
+    return !this.#isStopping && queue.ready.mayHaveMore && usedShareOf(queue) < 1;
   }
 
   #schedule(queue: Queue): void {
@@ -184,9 +208,10 @@ export class EffectRunner {
     const { queue, id, actorKey } = job;
     queue.active.add(id);
     const work = queue.permits === null ? this.#work(job) : this.#workWithin(queue.permits, job);
-    const ended: Promise<void> = work.catch(this.#o.fatal).then(() => {
+    const ended: Promise<void> = work.catch(this.#o.fatal).then((isRemoved) => {
       this.#jobs.delete(ended);
       queue.active.delete(id);
+      if (isRemoved === true) return this.#schedule(queue);
       // The effect may be ready again, and was skipped while it had a slot.
       this.#check([queue], shardOf(queue.kind, actorKey, this.#o.shardCount));
     });
@@ -194,17 +219,23 @@ export class EffectRunner {
   }
 
   /** The permit comes before the claim, so the wait uses up no lease and no attempt. */
-  async #workWithin(permits: LimitPermits, job: Job): Promise<void> {
+  async #workWithin(permits: LimitPermits, job: Job): Promise<boolean | void> {
     const permit = await permits.take();
-    if (permit !== null) await this.#work(job, permit).finally(() => permit.end());
+    if (permit !== null) return await this.#work(job, permit).finally(() => permit.end());
   }
 
-  async #work(job: Job, permit?: Permit): Promise<void> {
-    const { clock, node, losesResult } = this.#o;
-    const { timeoutMs = defaults.timeoutMs } = job.queue.effect;
+  async #claim(job: Job): Promise<Claim> {
+    const { clock, node } = this.#o;
     const sentMs = clock.monotonicMs();
-    const leaseMs = claimMs + timeoutMs + reportMs;
-    const grant = await this.#send(job, { step: 'claim', node, leaseMs }).catch(fallback(null));
+    const grant = await this.#send(job, { step: 'claim', node, leaseMs: leaseMsOf(job.queue) }).catch(fallback(null));
+    return { sentMs, grant };
+  }
+
+  /** Resolves with true if the effect has ended. */
+  async #work(job: Job, permit?: Permit): Promise<boolean | void> {
+    const { clock, losesResult } = this.#o;
+    const { timeoutMs = defaults.timeoutMs } = job.queue.effect;
+    const { sentMs, grant } = job.claimed ?? (await this.#claim(job));
     if (grant === null) {
       permit?.end();
       return this.#pause();
@@ -229,7 +260,36 @@ export class EffectRunner {
 
     // If the handler throws or is missing, the outcome must be kept without running the effect again.
     const end = { step: 'end', leaseId, outcome } as const;
-    await this.#send(job, { ...end, asNotice: false }).catch(() => this.#report(job, { ...end, asNotice: true }));
+    return await this.#end(job, { ...end, asNotice: false }).then(
+      () => 'result' in outcome,
+      () => this.#report(job, { ...end, asNotice: true }),
+    );
+  }
+
+  async #end(job: Job, end: Extract<EffectStep, { step: 'end' }>): Promise<void> {
+    const { clock, node } = this.#o;
+    const queue = this.#queueToOffer(job, end.outcome);
+    if (queue === undefined) return void (await this.#send(job, end));
+
+    const sentMs = clock.monotonicMs();
+    queue.offered++;
+    try {
+      const grant = await this.#send(job, { ...end, offer: { name: queue.name, node, leaseMs: leaseMsOf(queue) } });
+      if (grant !== null) this.#start({ queue, actorKey: job.actorKey, id: grant.id!, claimed: { sentMs, grant } });
+    } finally {
+      queue.offered--;
+      this.#schedule(queue);
+    }
+  }
+
+  /** Offers take only half of the slots while other effects may be waiting, so that long chains cannot keep those out. */
+  #queueToOffer({ queue: { kind, effect }, actorKey }: Job, outcome: EffectOutcome): Queue | undefined {
+    const { serves, shardCount } = this.#o;
+    const name = ownOptionsOf(effect).followedBy?.(outcome);
+    if (name === undefined || this.#isStopping || !serves(shardOf(kind, actorKey, shardCount))) return undefined;
+
+    const queue = this.#queues.find((each) => each.kind === kind && each.name === name);
+    return queue?.permits === null && usedShareOf(queue) < (queue.ready.mayHaveMore ? 0.5 : 1) ? queue : undefined;
   }
 
   async #attempt({ queue, id, actorKey }: Job, grant: EffectGrant, leftMs: number): Promise<EffectOutcome> {
@@ -267,7 +327,7 @@ export class EffectRunner {
       reason: error.text,
     };
     if (!error.transient || failures + 1 >= (effect.attemptsMax ?? defaults.attemptsMax)) {
-      if (leavesDeadLetter(effect))
+      if (ownOptionsOf(effect).hasNoDeadLetter !== true)
         log.error(fields, 'an effect has failed permanently; see "ringpost dead-letters list"');
       else log.warn(fields, 'a step has failed permanently, and its workflow gets the error');
       return null;
@@ -306,6 +366,11 @@ export class EffectRunner {
     return sleep(this.#o.clock, refusedRetryMs, this.#abort.signal).catch(() => undefined);
   }
 }
+
+const leaseMsOf = ({ effect }: Queue): number => claimMs + (effect.timeoutMs ?? defaults.timeoutMs) + reportMs;
+
+const usedShareOf = ({ active, offered, effect }: Queue): number =>
+  (active.size + offered) / (effect.concurrency ?? defaults.concurrency);
 
 function errorOf(description: string, thrown: unknown): ErrorData {
   try {

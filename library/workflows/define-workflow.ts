@@ -4,12 +4,12 @@ import { whenJobsAreDone } from '../../runtime/base/waiting.ts';
 import type { ActorKind, Effect } from '../actor-types.ts';
 import { badDefinition, shown } from '../codes.ts';
 import { defineActor } from '../define-actor.ts';
-import { hasNoDeadLetter } from '../effect-rows.ts';
+import { type OwnOptions, ownOptions } from '../effect-rows.ts';
 import { actorErrorOf } from '../errors.ts';
-import { isPlainObject } from '../values.ts';
+import { decodeValue, isPlainObject } from '../values.ts';
 import type { DefineWorkflow, WorkflowDefinition } from '../workflow-types.ts';
 import type { Program } from './execution.ts';
-import { advanceEffect } from './history.ts';
+import { type Advance, advanceEffect } from './history.ts';
 import { runHandlers } from './run-actor.ts';
 
 type Definition = WorkflowDefinition<unknown, unknown, Readonly<Record<string, Effect>>, string>;
@@ -20,7 +20,18 @@ const programKey = Symbol.for('ringpost.workflow');
 const properties = ['name', 'steps', 'signals', 'version', 'keepMs', 'historyMax', 'run'];
 const optionsMax = { version: 255, keepMs: 100 * 365 * dayMs, historyMax: 100_000 };
 /** An advance does no I/O. Its timeout is short, because a run waits that long for the attempt of a node that has died. */
-const advanceOptions = { timeoutMs: 3_000, backoffMs: 100, backoffMsMax: 10_000, concurrency: 256 };
+const advanceOptions = { timeoutMs: 3_000, backoffMs: 100, backoffMsMax: 10_000, concurrency: 1_000 };
+
+/** The function gets the failure of a step. A dead letter could run the step again after the function has undone its work. */
+const ofStep: OwnOptions = { hasNoDeadLetter: true, followedBy: () => advanceEffect };
+const ofAdvance: OwnOptions = {
+  followedBy(outcome) {
+    if ('error' in outcome) return undefined;
+
+    const advance = decodeValue(outcome.result) as Advance;
+    return typeof advance === 'string' ? advanceEffect : advance.operations.find(({ type }) => type === 'step')?.name;
+  },
+};
 
 export const programOf = (effect: Effect): Program | undefined => (effect as { [programKey]?: Program })[programKey];
 
@@ -39,12 +50,11 @@ function kindOf(definition: Definition): ActorKind {
   const names = { name, steps: Object.keys(steps), signals: [...(definition.signals ?? [])] };
   const program: Program = { ...names, historyMax, run };
 
-  // The function gets the failure of a step. A dead letter could run the step again after the function has undone its work.
   const stepEffects = Object.entries(steps).map(([step, effect]) => [
     step,
-    isPlainObject(effect) ? { ...effect, [hasNoDeadLetter]: true } : effect,
+    isPlainObject(effect) ? { ...effect, [ownOptions]: ofStep } : effect,
   ]);
-  const advance = { ...advanceOptions, run: lazyAdvancer(program), [programKey]: program };
+  const advance = { ...advanceOptions, run: lazyAdvancer(program), [programKey]: program, [ownOptions]: ofAdvance };
   return (defineActor as (kind: ActorKind) => ActorKind)({
     name,
     // The format of the rows stays the same. The version keeps nodes with earlier code away from the runs of this one.

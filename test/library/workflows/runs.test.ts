@@ -62,7 +62,7 @@ async function worldOf(first: Run, options: { historyMax?: number; keepMs?: numb
   };
   new EffectRunner({
     ...world,
-    kinds: [{ ...workflow, effects: { ...effects, workflow: { run: counted } } }],
+    kinds: [{ ...workflow, effects: { ...effects, workflow: { ...effects.workflow, run: counted } } }],
     node: nodeId('n1'),
     router: world.engine,
     shardCount,
