@@ -18,12 +18,14 @@ import { type Call, CallQueue } from './call-queue.ts';
 import { badArgument } from './codes.ts';
 import { type ActorError, actorErrorOf } from './errors.ts';
 import { type Message, refuseInHandler } from './handler-turn.ts';
+import { type KeyPage, type ListPage, listings } from './list-actors.ts';
 import type { ActorKind, Actors, AskOptions, WatchOptions } from './actor-types.ts';
 import { canonicalText, decodeValue, type Encoded, encodeValue } from './values.ts';
 
 export interface ClusterAccess {
   readonly router: Pick<ShardRouter, 'ask' | 'query'>;
   readonly watches: Pick<ActorWatches, 'expectChange'>;
+  readonly list?: ListPage;
 }
 
 interface ClientOptions {
@@ -35,6 +37,8 @@ interface ClientOptions {
   readonly clock: Clock;
   readonly random: Random;
 }
+
+type HandlerRole = Exclude<Call['role'], 'list'>;
 
 const noOptions = {};
 const optionNames = { command: ['id', 'timeoutMs', 'traceparent'], query: ['timeoutMs'] };
@@ -61,12 +65,17 @@ export class ActorClient implements Actors {
     this.#listed = options.kinds === null ? { has: () => true } : new Set(options.kinds.map(({ name }) => name));
     this.#calls = new CallQueue(options.clock, options.random, options.closed);
     this.use(options.cluster);
+    listings.set(this.actor, (kind, after) => {
+      requireActor(this.#listed, kind, after === undefined ? 'any' : after);
+      return (cursor) => this.#listPage(kind.name, cursor);
+    });
   }
 
   /** Switches to the cluster of a node that has restarted. Calls wait while it is null. Watches follow at their next poll. */
   use(cluster: ClientOptions['cluster']): void {
     this.#cluster = cluster;
     this.#calls.router = cluster?.router ?? null;
+    this.#calls.list = cluster?.list;
   }
 
   /** The arguments are checked with each call, so that a bad key rejects a promise like any other failure. */
@@ -92,8 +101,21 @@ export class ActorClient implements Actors {
     this.#calls.close(this.#failure);
   }
 
+  #listPage(kind: string, after: string | null): Promise<KeyPage> {
+    return new Promise((resolve, reject) =>
+      this.#calls.add({
+        role: 'list',
+        ref: { kind, key: after ?? '' },
+        message: { kind: 'list', input: '' },
+        timeoutMs: undefined,
+        resolve: (answer) => resolve(decodeValue(answer) as KeyPage),
+        reject,
+      }),
+    );
+  }
+
   #call(
-    role: Call['role'],
+    role: HandlerRole,
     kind: ActorKind,
     key: string,
     name: string,
@@ -126,7 +148,7 @@ export class ActorClient implements Actors {
     });
   }
 
-  #target(role: Call['role'], kind: ActorKind, key: string, name: string): ActorRef {
+  #target(role: HandlerRole, kind: ActorKind, key: string, name: string): ActorRef {
     requireActor(this.#listed, kind, key);
     requireHandler(kind, role, name);
     return { kind: kind.name, key };

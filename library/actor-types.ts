@@ -234,6 +234,11 @@ export interface WatchOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+export interface ListOptions {
+  /** Starts after this key, which need not exist. */
+  readonly after?: string | undefined;
+}
+
 /** A handle for one actor, on whichever node it runs. */
 export interface Actor<C, Q> {
   /** Runs a command. Resolves when a majority of the replicas have its changes on disk. */

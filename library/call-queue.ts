@@ -18,10 +18,12 @@ import { CommandIds } from '../runtime/threads/command-ids.ts';
 import { closedInFlight, handlerMissing, nodeClosed } from './codes.ts';
 import { type ActorError, actorErrorOf } from './errors.ts';
 import type { Message } from './handler-turn.ts';
+import type { ListPage } from './list-actors.ts';
 import { type Encoded, encodedBytes } from './values.ts';
 
 export interface Call {
-  readonly role: 'command' | 'query';
+  /** For a list, the key of `ref` is the one after which the page starts, or empty. */
+  readonly role: 'command' | 'query' | 'list';
   readonly ref: ActorRef;
   readonly message: Message;
   readonly timeoutMs: number | undefined;
@@ -59,11 +61,12 @@ const principal: Principal = { kind: 'node', id: 'app' };
 const bodies = [] as const;
 const restarting: Outcome = { ok: false, error: notReached().data };
 /** The router returns these codes only if no attempt has taken effect. */
-const retriedCodes = new Set(['busy', 'notReached', 'stopping']);
+const retriedCodes = new Set(['busy', 'notReached', 'stopping', 'listIncomplete']);
 
 export class CallQueue {
   /** Null while the node restarts. */
   router: Pick<ShardRouter, 'ask' | 'query'> | null = null;
+  list: ListPage | undefined;
   readonly #clock: Clock;
   readonly #closed: () => Error;
   readonly #ids: CommandIds;
@@ -160,6 +163,7 @@ export class CallQueue {
     const settle = (outcome: Outcome): void => this.#answered(entry, outcome);
     if (this.router === null) return settle(restarting);
     if (role === 'query') return this.router.query({ kind, key, query: message, principal }, settle);
+    if (role === 'list') return this.list!(kind, key === '' ? null : key, settle);
     const { caller, settledBelow } = this.#ids;
     const id = { caller, seq: entry.seq };
     this.router.ask({ kind, key, command: message, id, settledBelow, principal, trace, bodies, timeoutMs }, settle);

@@ -88,7 +88,7 @@ export const turnEnded = (): OperationError =>
 
 export const callInHandler = (): OperationError =>
   refused('callInHandler', {
-    problem: 'A handler cannot call ask, query or watch.',
+    problem: 'A handler cannot call ask, query, watch or listActors.',
     fix: 'send a notice with turn.tell, or make the call outside the handler.',
   });
 

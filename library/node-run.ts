@@ -21,6 +21,7 @@ import { serveAdmin } from './admin.ts';
 import type { LibraryConfig } from './config.ts';
 import { effectService } from './effect-service.ts';
 import { limitActor } from './limit-actor.ts';
+import { listThrough } from './list-actors.ts';
 import { backupSchedule, operationsOf } from './operations/services.ts';
 import type { ServeClients } from './remote/listener.ts';
 
@@ -92,6 +93,7 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     services.push(discoveryService({ ...plan, listeners: new Map(), clock, environment, node: () => composed.node }));
   }
   let admin: Awaited<ReturnType<typeof serveAdmin>> | undefined;
+  let list: ClusterAccess['list'];
   const composed: ComposedNode = composeNode({
     ...plan,
     application: 'library',
@@ -106,6 +108,7 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     fatal,
     failed,
     async setUp(_core, target) {
+      list = listThrough((topic, argument) => target.inspect(topic, argument));
       admin = await serveAdmin({
         config,
         core: new LocalCore({ target, clock, random }),
@@ -129,7 +132,8 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     await composed.node.start();
     const { cluster } = composed.member()!;
     await untilAccepted(cluster, clock, failed);
-    const access = operations.accessTo(cluster);
+    const { router, watches } = operations.accessTo(cluster);
+    const access = { router, watches, list: list! };
     clients = await plan.serveClients?.({ ...access, membership: cluster.membership }, clock, log);
     failed.throwIfAborted();
     return { cluster: access, shutdown: composed.shutdown, failed, stop };

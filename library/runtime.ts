@@ -13,6 +13,7 @@ export type {
   EffectLimit,
   EffectTurn,
   Key,
+  ListOptions,
   QueryOptions,
   RangeOptions,
   Row,
@@ -23,6 +24,7 @@ export type {
 } from './actor-types.ts';
 export { defineActor, defineEffect } from './define-actor.ts';
 export { ActorError } from './errors.ts';
+export { listActors } from './list-actors.ts';
 export type { ActorNode, ClientListenerOptions, LogEntry, NodeOptions } from './node-types.ts';
 export type { Flow, RunState, RunStatus, Signal, Workflow, WorkflowRun } from './workflow-types.ts';
 export { defineWorkflow } from './workflows/define-workflow.ts';

@@ -46,7 +46,7 @@ async function open({ nodes, token, timeoutMs = limits.askTimeoutMs }: ConnectOp
     clock,
     random,
   });
-  const cluster = { router, watches: router };
+  const cluster = { router, watches: router, list: router.list.bind(router) };
   const calls: ActorClient = new ActorClient({ kinds: null, cluster, clock, random, closed: clientClosed });
 
   const close = async (): Promise<void> => {

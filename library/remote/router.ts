@@ -12,6 +12,7 @@ import { type ErrorData, type OperationError, problemOf } from '../../runtime/ba
 import { limits } from '../../runtime/base/limits.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import { backoffMs, sleep, waitAtMost } from '../../runtime/base/waiting.ts';
+import type { Call } from '../call-queue.ts';
 import type { Message } from '../handler-turn.ts';
 import { answerLost, noNodeReached, tokenRefused } from './codes.ts';
 import type { Connection, ConnectionEvents, ConnectionFailure } from './connection.ts';
@@ -37,7 +38,7 @@ const hangMs = 1_000;
 /** A node ends its last attempt this much before the deadline, so that its report can still remove the doubt. */
 const reportMs = 100;
 /** Another node may do better after these. */
-const failoverCodes = new Set(['notReached', 'outcomeUnknown', 'stopping']);
+const failoverCodes = new Set(['notReached', 'outcomeUnknown', 'stopping', 'listIncomplete']);
 const retriedCodes = new Set([...failoverCodes, 'busy', 'deadlinePassed']);
 
 export class RemoteRouter {
@@ -74,6 +75,10 @@ export class RemoteRouter {
     void this.#call('query', [kind, key, name, toWire(input)], limits.askTimeoutMs).then(settle);
   }
 
+  list(kind: string, after: string | null, settle: Settle): void {
+    void this.#call('list', [kind, after], limits.askTimeoutMs).then(settle);
+  }
+
   expectChange(ref: ActorRef, changed: () => void): () => void {
     const number = ++this.#lastNumber;
     this.#watches.set(number, { ref, changed });
@@ -89,7 +94,7 @@ export class RemoteRouter {
     for (const connection of this.#connections) connection.close();
   }
 
-  async #call(role: 'command' | 'query', fields: readonly unknown[], timeoutMs: number, trace = ''): Promise<Outcome> {
+  async #call(role: Call['role'], fields: readonly unknown[], timeoutMs: number, trace = ''): Promise<Outcome> {
     const { clock } = this.#o;
     const endMs = clock.monotonicMs() + timeoutMs;
     const leftMs = (): number => Math.max(0, endMs - clock.monotonicMs());

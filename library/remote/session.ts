@@ -106,6 +106,7 @@ export class ClientSession {
     const number = fields.count('number');
     try {
       if (type === 'command' || type === 'query') this.#accept(this.#readCall(type, number, fields));
+      else if (type === 'list') this.#accept(this.#readList(number, fields));
       else if (type === 'watch') this.#watch(number, this.#readActor(fields));
       else if (type === 'unwatch') this.#unwatch(number);
       else throw badArgument('request', type, 'a client of the same version as the nodes');
@@ -115,13 +116,25 @@ export class ClientSession {
     }
   }
 
+  #readKind(fields: FrameFields): ActorKind {
+    const name = fields.text('kind', frameBytesMax);
+    const kind = this.#host.kinds.get(name);
+    if (kind === undefined) throw kindNotListed(name);
+    return kind;
+  }
+
   #readActor(fields: FrameFields): ActorRef {
-    const kind = fields.text('kind', frameBytesMax);
+    const kind = this.#readKind(fields);
     const key = fields.text('key', frameBytesMax);
-    const definition = this.#host.kinds.get(kind);
-    if (definition === undefined) throw kindNotListed(kind);
-    requireActor(this.#host.kinds, definition, key);
-    return { kind, key };
+    requireActor(this.#host.kinds, kind, key);
+    return { kind: kind.name, key };
+  }
+
+  #readList(number: number, fields: FrameFields): AcceptedCall {
+    const kind = this.#readKind(fields);
+    const after = fields.next() as string | null;
+    if (after !== null) requireActor(this.#host.kinds, kind, after);
+    return { number, bytes: 0, run: (settle) => this.#host.cluster.list!(kind.name, after, settle) };
   }
 
   #readCall(role: 'command' | 'query', number: number, fields: FrameFields): AcceptedCall {

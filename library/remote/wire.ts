@@ -4,6 +4,7 @@
  *     node:    ['hello', version, clusterId]
  *     client:  ['query', n, kind, key, name, input]
  *              ['command', n, kind, key, name, input, id | null, caller, seq, settledBelow, timeoutMs, traceparent]
+ *              ['list', n, kind, after | null]
  *     node:    ['answer', n, value]  or  ['error', n, ErrorData]
  *     client:  ['watch', n, kind, key]  and  ['unwatch', n]
  *     node:    ['changed', n]           once for each 'watch'

@@ -12,6 +12,7 @@ import type { ActorKind } from '../actor-types.ts';
 import { ActorClient } from '../actor-client.ts';
 import { badArgument } from '../codes.ts';
 import { actorErrorOf } from '../errors.ts';
+import { listThrough } from '../list-actors.ts';
 import type { Simulation } from '../testing-types.ts';
 import type { ApplicationWorld } from './application-world.ts';
 import type { Machine } from './machine.ts';
@@ -53,6 +54,10 @@ export class Caller {
           query: (request, settle) =>
             this.#call(limits.askTimeoutMs, notReached, settle, (node, end) => node.query(request, end)),
         },
+        list: (kind, after, settle) =>
+          this.#call(limits.askTimeoutMs, notReached, settle, (node, end) =>
+            listThrough((topic, argument) => node.inspect(topic, argument))(kind, after, end),
+          ),
         watches: {
           expectChange: (ref, changed) =>
             this.#pickMachine()?.node?.cluster.watches.expectChange(ref, changed) ?? (() => undefined),

@@ -8,12 +8,16 @@ import { type ShardId, shardId } from '../base/ids.ts';
 import { readWithoutBlocking } from '../store/cold-reads.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
+import type { ActorKind } from './actor.ts';
 
 export interface ActorKeysQuery {
   readonly kind: string;
   /** The last key of the page before; null for the first page. */
   readonly after: string | null;
+  /** The last key that the page may have. */
+  readonly until?: string | undefined;
   readonly limit: number;
+  readonly isListed?: ActorKind['isListed'] | undefined;
   /** Also lists the actors that have only timers. */
   readonly withTimers?: boolean;
   /** Only these shards; left out: all. */
@@ -35,7 +39,7 @@ interface Candidate {
 export async function actorKeys(
   store: ReadableStore,
   shardCount: number,
-  { kind, after, limit, shards, withTimers = false }: ActorKeysQuery,
+  { kind, after, until, limit, isListed, shards, withTimers = false }: ActorKeysQuery,
   pause: () => Promise<void>,
 ): Promise<string[]> {
   let looks = 0;
@@ -54,10 +58,13 @@ export async function actorKeys(
     if (head !== undefined) insert(heads, head);
   }
   const keys: string[] = [];
+  const end = until === undefined ? undefined : rowKey([until]);
   while (keys.length < limit) {
     const first = heads.pop();
-    if (first === undefined) break;
-    keys.push(first.key);
+    if (first === undefined || (end !== undefined && first.order > end)) break;
+    if (isListed === undefined || (await readWithoutBlocking('admin', () => isListed(store, first.shard, first.key)))) {
+      keys.push(first.key);
+    }
     const next = keys.length < limit ? await nextIn(first.shard, first.key) : undefined;
     if (next !== undefined) insert(heads, next);
   }

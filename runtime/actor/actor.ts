@@ -19,6 +19,7 @@
  * `cluster/` decides which node runs an actor. `log.ts` defines how a write-set becomes durable.
  */
 import type { KeyPart } from '../store/keys.ts';
+import type { ReadableStore } from '../store/layered-store.ts';
 import type { KindControl } from './control/protocol.ts';
 import type { CommandId, Copies } from './request.ts';
 import type { TimeRange } from '../base/time-range.ts';
@@ -225,6 +226,8 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
    * the same in every version of the program.
    */
   readonly indexedRows?: Readonly<Record<string, (row: never) => readonly string[]>>;
+  /** False for an actor that lists leave out, because it has only bookkeeping rows. Default: true. */
+  readonly isListed?: (store: ReadableStore, shard: number, key: string) => boolean;
   /** How an operator's pause and cancel treat the kind. */
   readonly control?: KindControl;
   command(turn: Turn, command: P['command'], activation: A): unknown;

@@ -100,7 +100,10 @@ function historyInspections({ store, engine, directory }: Core, clock: Clock): [
         const after = fieldOf(argument, 'after') === null ? null : keyTextIn(argument, 'after');
         const limit = Math.max(1, Math.min(inspectedMax, numberIn(argument, 'limit')));
         const page = { kind: keyTextIn(argument, 'kind'), after, limit, ...shardsIn(argument) };
-        return actorKeys(store, shardCount, { ...page, withTimers: 'withTimers' in Object(argument) }, pause);
+        const until = fieldOf(argument, 'until') === undefined ? undefined : keyTextIn(argument, 'until');
+        const isListed = 'withUnlisted' in Object(argument) ? undefined : engine.kinds.get(page.kind)?.isListed;
+        const withTimers = 'withTimers' in Object(argument);
+        return actorKeys(store, shardCount, { ...page, until, isListed, withTimers }, pause);
       },
     ],
     [
