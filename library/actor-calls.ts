@@ -12,9 +12,21 @@ import type { Message } from './handler-turn.ts';
 import { decodeValue, type Encoded, encodeValue } from './values.ts';
 import { encodeForHistory, type Outcome } from './workflows/history.ts';
 
+export interface ActorCall {
+  readonly kind: string;
+  readonly key: string;
+  readonly role: 'command' | 'query';
+  readonly name: string;
+  readonly input: unknown;
+}
+
+/** The keys of what a handler's turn offers only to workflows. They are the same in every copy of the library. */
+export const callMethod: unique symbol = Symbol.for('ringpost.call');
+export const earliestMsField: unique symbol = Symbol.for('ringpost.earliestMs');
+
 /** The field `caller` tells it from the notices of the application. */
 export interface CallNotice extends Message {
-  readonly role: 'command' | 'query';
+  readonly role: ActorCall['role'];
   readonly caller: { readonly kind: string; readonly key: string; readonly id: string };
 }
 

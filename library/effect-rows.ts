@@ -20,6 +20,7 @@ import { timeOfId } from '../runtime/base/ids.ts';
 import { keyParts } from '../runtime/store/keys.ts';
 import type { ActorKind, Effect } from './actor-types.ts';
 import { handlerMissing } from './codes.ts';
+import { generationOf, sweepTimer } from './generations.ts';
 import { decodeValue, type Encoded } from './values.ts';
 
 export const stateTable = 'e';
@@ -30,8 +31,10 @@ export const effectIndex = { [readyTable]: (name: string): string[] => [name] };
 
 const missingRetryMs = 30_000;
 
-interface EffectRow {
+export interface EffectRow {
   readonly name: string;
+  /** The generation of the actor that started it, unless that is 0. No later one gets the outcome. */
+  readonly generation?: number;
   readonly attempts: number;
   readonly failures: number;
   /** The number of attempts whose lease expired. */
@@ -93,7 +96,9 @@ export const ownOptionsOf = (effect: Effect | undefined): OwnOptions =>
 
 export function addEffect(turn: ActorTurn, id: string, name: string, input: Encoded, attempts = 0): void {
   turn.put([inputTable, id], [input]);
-  makeReady(turn, id, { name, attempts, failures: 0, interruptions: 0, lease: null, retryAtMs: null, lastError: null });
+  const row = { name, attempts, failures: 0, interruptions: 0, lease: null, retryAtMs: null, lastError: null };
+  const generation = generationOf(turn);
+  makeReady(turn, id, generation === 0 ? row : { ...row, generation });
 }
 
 function makeReady(turn: ActorTurn, id: string, row: EffectRow): void {
@@ -138,6 +143,7 @@ export function takeEffectStep(
     // A result counts even after its lease, because the work is done.
     const delivery = end(turn, id, row, message.outcome);
     if (ownOptionsOf(kind.effects?.[name]).hasNoDeadLetter === true) turn.deadLetter = null;
+    if (delivery === null) return null;
     if (message.asNotice) turn.tell({ kind: kind.name, key: turn.key }, delivery);
     else deliver(delivery);
     if (message.offer !== undefined) return claimStarted(turn, message.offer);
@@ -177,7 +183,8 @@ function backOff(turn: ActorTurn, id: string, row: EffectRow, delayMs: number, e
   turn.setTimer(effectTimerPrefix + id, retryAtMs);
 }
 
-function end(turn: ActorTurn, id: string, row: EffectRow, outcome: EffectOutcome): Delivery {
+/** Returns null if the actor was deleted after it started the effect. */
+function end(turn: ActorTurn, id: string, row: EffectRow, outcome: EffectOutcome): Delivery | null {
   const { name, attempts } = row;
   const input = inputOf(turn, id);
   turn.delete([stateTable, id]);
@@ -188,6 +195,11 @@ function end(turn: ActorTurn, id: string, row: EffectRow, outcome: EffectOutcome
   if ('error' in outcome) {
     const notice: EffectMessage = { kind: `effect ${name}`, step: 'restart', id, name, input, attempts };
     turn.deadLetter = { notice, error: outcome.error };
+  }
+  if ((row.generation ?? 0) !== generationOf(turn)) {
+    // This may have been the last row of the actor.
+    turn.setTimer(sweepTimer, turn.nowMs);
+    return null;
   }
   return { kind: `${'error' in outcome ? 'failure' : 'result'} of ${name}`, step: 'deliver', id, name, input, outcome };
 }

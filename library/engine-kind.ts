@@ -8,6 +8,7 @@ import { type Role, tableOfRole } from './arguments.ts';
 import { cleanupTimer, removeOldIds, runOnce } from './caller-ids.ts';
 import { badArgument, badDefinition, handlerMissing } from './codes.ts';
 import { defineActor } from './define-actor.ts';
+import { isListed, removeTimer, restoreTimer, sweep } from './deletion.ts';
 import {
   cancelEffect,
   type Delivery,
@@ -21,14 +22,13 @@ import {
 } from './effect-rows.ts';
 import { actorErrorOf, failureOf } from './errors.ts';
 import { requireReserve, requireSpace } from './full-store.ts';
+import { isHiddenTimer, ownTimerName, sweepTimer } from './generations.ts';
 import {
   forgetInterruptedHandler,
   HandlerRun,
   HandlerTurn,
   HandlerView,
   type Message,
-  ownTimerName,
-  restoreTimer,
   takeTimer,
   takeTimerPayload,
 } from './handler-turn.ts';
@@ -42,7 +42,10 @@ const cachedBytesMax = 4 * 1024;
 const control: KindControl = {
   whilePaused: (command: Message | EffectMessage) => ('step' in command && runsWhilePaused(command) ? command : null),
   timerName: (stored) =>
-    stored === cleanupTimer || stored.startsWith(effectTimerPrefix) ? null : ownTimerName(stored),
+    stored === cleanupTimer || stored === sweepTimer || stored.startsWith(effectTimerPrefix)
+      ? null
+      : ownTimerName(stored),
+  isTimerVoid: isHiddenTimer,
   takeTimer,
   restoreTimer,
   nextEffect,
@@ -98,6 +101,7 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
   return {
     kind: kind.name,
     control,
+    isListed: (store, shard, key) => isListed(store, shard, kind.name, key),
     ...(kind.effects && { indexedRows: effectIndex }),
     ...(kind.timer && { repairTimes: repairSchedules }),
     // The version of the library's format. Each row holds the application's version.
@@ -129,6 +133,8 @@ function engineKindOf(kind: ActorKind, listed: ReadonlyMap<string, EngineKind>):
     timer(turn: EngineTurn, storedName) {
       if (storedName === cleanupTimer) return removeOldIds(turn);
       if (storedName.startsWith(effectTimerPrefix)) return effectTimerFired(kind, turn, storedName);
+      if (storedName === sweepTimer) return sweep(turn);
+      if (isHiddenTimer(turn, storedName)) return removeTimer(turn, storedName);
 
       const name = ownTimerName(storedName);
       const run = new HandlerRun(kind, 'timer', name);

@@ -12,7 +12,7 @@ import { OperationError } from '../runtime/base/errors.ts';
 import { InvariantError } from '../runtime/base/invariant.ts';
 import { limits } from '../runtime/base/limits.ts';
 import type { KeyPart } from '../runtime/store/keys.ts';
-import type { CallNotice } from './actor-calls.ts';
+import { type ActorCall, callMethod, type CallNotice, earliestMsField } from './actor-calls.ts';
 import { keyBytes, requireActor, requireHandler, requireName, requireOptions, rowKeyParts } from './arguments.ts';
 import {
   applicationCodePrefix,
@@ -29,7 +29,7 @@ import {
 } from './codes.ts';
 import { addEffect, hasEffect } from './effect-rows.ts';
 import { ActorError, actorErrorOf, payloadOf } from './errors.ts';
-import type { ActorKind, EffectTurn, Key, RangeOptions, Row, Schedule, Turn, View } from './actor-types.ts';
+import type { ActorKind, EffectTurn, Key, RangeOptions, Row, Schedule, View } from './actor-types.ts';
 import {
   newSchedule,
   payloadTable,
@@ -38,10 +38,9 @@ import {
   scheduledTimer,
   setScheduleMethod,
 } from './schedule-rows.ts';
+import { generationOf, rowTableOf, storedTimerName } from './generations.ts';
 import { decodeValue, type Encoded, encodedBytes, encodeValue } from './values.ts';
 
-/** The first key part of an application's rows. `caller-ids.ts` and `effect-rows.ts` use others. */
-export const rowTable = 'r';
 /** The version is not the engine's, which stops the node at a newer row. Such a row is normal in a rolling deployment. */
 export type StoredRow = readonly [version: number, value: Encoded];
 
@@ -63,10 +62,6 @@ const dueMsMax = 8.64e15;
 /** An error must fit the limits of `cluster/rpc/wire.ts`. */
 const codeLengthMax = 60;
 const messageLengthMax = 2_000;
-
-/** Names that start with a single `$` belong to the library. */
-const storedTimerName = (name: string): string => (name.startsWith('$') ? `$${name}` : name);
-export const ownTimerName = (stored: string): string => (stored.startsWith('$') ? stored.slice(1) : stored);
 
 /** Returns the payload of a timer, or undefined. */
 export const timerPayload = (view: Pick<EngineView, 'get'>, storedName: string): unknown =>
@@ -90,7 +85,7 @@ export function takeTimer(turn: EngineTurn, storedName: string): Encoded | Sched
   return scheduled ?? payload;
 }
 
-export function restoreTimer(turn: EngineTurn, storedName: string, taken: Encoded | ScheduledTimer): void {
+export function putTakenTimer(turn: EngineTurn, storedName: string, taken: Encoded | ScheduledTimer): void {
   if (typeof taken === 'object' && 'schedule' in taken) putSchedule(turn, storedName, taken);
   else putTimerPayload(turn, storedName, taken);
 }
@@ -110,6 +105,8 @@ export function refuseInHandler(refusal: () => Error = callInHandler): void {
 
 export class HandlerRun {
   readonly kind: ActorKind;
+  /** The generation of the actor, once it has been read. */
+  generation: number | undefined;
   readonly #role: string;
   readonly #name: string;
   #failure: { readonly error: unknown } | undefined;
@@ -192,6 +189,15 @@ export function describeThrown(error: unknown): string {
   return shortened(`${error.name}: ${error.message}${frame === undefined ? '' : `, ${frame}`}`);
 }
 
+const generationIn = (run: HandlerRun, view: EngineView): number => (run.generation ??= generationOf(view));
+
+/** Returns the parts of a stored key. The limit on its size is the same in every generation. */
+function storedKey(run: HandlerRun, view: EngineView, key: Key, partsMin?: number): KeyPart[] {
+  const parts = rowKeyParts(rowTableOf(0), key, partsMin);
+  parts[0] = rowTableOf(generationIn(run, view));
+  return parts;
+}
+
 export class HandlerView implements View {
   readonly key: string;
   readonly nowMs: number;
@@ -208,7 +214,7 @@ export class HandlerView implements View {
 
   get<T>(key: Key): T | undefined {
     return this.#run.guard(() => {
-      const parts = rowKeyParts(rowTable, key);
+      const parts = storedKey(this.#run, this.#view, key);
       const row = this.#view.get<StoredRow>(parts);
       return row === undefined ? undefined : (this.#decode(parts, row) as T);
     });
@@ -222,8 +228,9 @@ export class HandlerView implements View {
         throw badArgument('limit', limit, `an integer from 0 to ${limits.turnRowsReadMax}`);
       }
       if (typeof reverse !== 'boolean') throw badArgument('reverse', reverse, 'true or false');
-      const prefix = options.prefix === undefined ? [rowTable] : rowKeyParts(rowTable, options.prefix, 0);
-      let from: readonly KeyPart[] | undefined = after === undefined ? undefined : rowKeyParts(rowTable, after);
+      const prefix = storedKey(this.#run, this.#view, options.prefix === undefined ? [] : options.prefix, 0);
+      let from: readonly KeyPart[] | undefined =
+        after === undefined ? undefined : storedKey(this.#run, this.#view, after);
       const rows: Row<T>[] = [];
       while (rows.length < limit) {
         const wanted = Math.min(pageRows, limit - rows.length);
@@ -270,31 +277,33 @@ export class HandlerTurn extends HandlerView implements EffectTurn {
     this.#listed = listed;
   }
 
-  /** The earliest time that the cluster may have, for the library's own kinds. */
-  static earliestMs(turn: Turn): number {
-    return (turn as HandlerTurn).#turn.earliestMs;
+  get [earliestMsField](): number {
+    return this.#turn.earliestMs;
   }
 
-  /** Calls a command or a query, for the library's own kinds (`actor-calls.ts`). Returns the ID that the answer will have. */
-  static callActor(
-    given: Turn,
-    call: { kind: string; key: string; role: CallNotice['role']; name: string; input: unknown },
-  ): string {
-    const turn = given as HandlerTurn;
-    return turn.#run.guard(() => {
-      const { kind, key, role, name, input } = call;
-      if (!turn.#listed.has(kind)) throw kindNotListed(kind);
+  [callMethod]({ kind, key, role, name, input }: ActorCall): string {
+    return this.#run.guard(() => {
+      if (!this.#listed.has(kind)) throw kindNotListed(kind);
 
-      const caller = { kind: turn.#run.kind.name, key: turn.key, id: turn.#turn.newId() };
+      const caller = { kind: this.#run.kind.name, key: this.key, id: this.#turn.newId() };
       const notice: CallNotice = { kind: name, input: encodeValue(input, 'input'), role, caller };
-      turn.#turn.tell({ kind, key }, notice);
+      this.#turn.tell({ kind, key }, notice);
       return caller.id;
+    });
+  }
+
+  /** Gives `deletion.ts` the engine's turn. It is static, so that handlers do not see it. */
+  static changeGeneration(turn: HandlerTurn, change: (inner: EngineTurn) => void): void {
+    turn.#run.guard(() => {
+      turn.#spend(0);
+      turn.#run.generation = undefined;
+      change(turn.#turn);
     });
   }
 
   put(key: Key, value: unknown): void {
     this.#run.guard(() => {
-      const parts = rowKeyParts(rowTable, key);
+      const parts = storedKey(this.#run, this.#turn, key);
       const encoded = encodeRowValue(value, 'value');
       this.#spend(keyBytes(parts) + encodedBytes(encoded));
       this.#turn.put(parts, [this.#run.kind.rowVersion ?? 1, encoded] satisfies StoredRow);
@@ -303,7 +312,7 @@ export class HandlerTurn extends HandlerView implements EffectTurn {
 
   delete(key: Key): void {
     this.#run.guard(() => {
-      const parts = rowKeyParts(rowTable, key);
+      const parts = storedKey(this.#run, this.#turn, key);
       this.#spend(keyBytes(parts));
       this.#turn.delete(parts);
     });
@@ -352,13 +361,14 @@ export class HandlerTurn extends HandlerView implements EffectTurn {
         throw badArgument('time of a timer', dueMs, 'milliseconds since 1970, such as turn.nowMs + 1000');
       }
       // Timers fire in the order of their times, so timers that are set in the past repeatedly would starve the others.
-      this.#turn.setTimer(this.#changedTimer(name), Math.max(this.#turn.nowMs, Math.ceil(dueMs)));
+      const storedName = this.#changedTimer(name);
+      this.#turn.setTimer(storedName, Math.max(this.#turn.nowMs, Math.ceil(dueMs)));
       if (payload === undefined) return;
 
       const encoded = encodeValue(payload, 'payload');
       this.#spend(keyBytes([name]) + encodedBytes(encoded));
       this.#turn.newFeature = 'Timer payloads';
-      putTimerPayload(this.#turn, storedTimerName(name), encoded);
+      putTimerPayload(this.#turn, storedName, encoded);
     });
   }
 
@@ -369,7 +379,8 @@ export class HandlerTurn extends HandlerView implements EffectTurn {
       requireName('timer name', name);
       requireOptions(given, ['cron', 'timeZone']);
 
-      const schedule = newSchedule(given, scheduledTimer(this.#turn, storedTimerName(name)), this.nowMs);
+      const before = scheduledTimer(this.#turn, storedTimerName(generationIn(this.#run, this.#turn), name));
+      const schedule = newSchedule(given, before, this.nowMs);
       const encoded = encodeValue(payload, 'payload');
       putSchedule(this.#turn, this.#changedTimer(name), { schedule, payload: encoded });
       this.#spend(keyBytes([name, schedule.cron, schedule.timeZone]) + encodedBytes(encoded));
@@ -387,7 +398,7 @@ export class HandlerTurn extends HandlerView implements EffectTurn {
     // Moving a timer changes three rows.
     this.#spend(keyBytes([name]), 3);
 
-    const storedName = storedTimerName(name);
+    const storedName = storedTimerName(generationIn(this.#run, this.#turn), name);
     if (this.#turn.timerDue(storedName) !== undefined) takeTimerPayload(this.#turn, storedName);
     return storedName;
   }

@@ -23,6 +23,7 @@ export type {
   WatchOptions,
 } from './actor-types.ts';
 export { defineActor, defineEffect } from './define-actor.ts';
+export { deleteActor } from './deletion.ts';
 export { ActorError } from './errors.ts';
 export { listActors } from './list-actors.ts';
 export type { ActorNode, ClientListenerOptions, LogEntry, NodeOptions } from './node-types.ts';

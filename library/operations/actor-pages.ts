@@ -3,26 +3,18 @@
  * keep their stored version. Each item is read by itself, so that large values never block the thread for long.
  */
 import { isRowDamaged, notLeader, unknownKind } from '../../runtime/actor/codes.ts';
-import { CommittedView, decodeActorRow, ownParts } from '../../runtime/actor/reader.ts';
+import { CommittedView, decodeActorRow, type KeyRange, ownParts, spanRange } from '../../runtime/actor/reader.ts';
 import { type Clock, timeRangeOf } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { shardId } from '../../runtime/base/ids.ts';
 import type { Core } from '../../runtime/node/core.ts';
 import { readWithoutBlocking } from '../../runtime/store/cold-reads.ts';
-import {
-  after,
-  below,
-  joinKey,
-  type KeyPart,
-  keyspace,
-  type RowKey,
-  rowKey,
-  statePrefix,
-} from '../../runtime/store/keys.ts';
+import { after, below, type KeyPart, keyspace, type RowKey, rowKey, statePrefix } from '../../runtime/store/keys.ts';
 import { pendingEffect, stateTable } from '../effect-rows.ts';
 import { actorErrorOf } from '../errors.ts';
-import { ownTimerName, rowTable, type StoredRow, timerPayload } from '../handler-turn.ts';
 import { shownSchedule } from '../schedule-rows.ts';
+import { generationOf, ownTimerName, rowTableOf, timerSpans } from '../generations.ts';
+import { type StoredRow, timerPayload } from '../handler-turn.ts';
 import { decodeValue } from '../values.ts';
 
 export type Section = 'rows' | 'timers' | 'effects';
@@ -48,7 +40,7 @@ const pageCharactersMax = 512 * 1024;
 const itemsPerPause = 50;
 
 interface SectionReader {
-  readonly prefix: (shard: number, kind: string, key: string) => RowKey;
+  readonly range: (actor: readonly KeyPart[], generation: number) => KeyRange;
   /** The fields that come from the key, which a corrupt row still has. */
   readonly identity: (parts: KeyPart[]) => object;
   readonly content: (value: unknown, parts: KeyPart[], view: CommittedView) => object;
@@ -56,12 +48,16 @@ interface SectionReader {
 
 const readers: Readonly<Record<Section, SectionReader>> = {
   rows: {
-    prefix: (...actor) => rowKey([keyspace.state, ...actor, rowTable]),
+    range: (actor, generation) => below(rowKey([keyspace.state, ...actor, rowTableOf(generation)])),
     identity: (parts) => ({ key: parts.slice(1) }),
     content: (row) => ({ version: (row as StoredRow)[0], value: decodeValue((row as StoredRow)[1]) }),
   },
   timers: {
-    prefix: (...actor) => rowKey([keyspace.timerName, ...actor]),
+    range: (actor, generation) =>
+      spanRange(
+        rowKey([keyspace.timerName, ...actor]),
+        generation === 0 ? [null, null] : timerSpans(generation, generation + 1)[0]!,
+      ),
     identity: ([name]) => ({ name: ownTimerName(name as string) }),
     content: (dueMs, [name], view) => ({
       dueMs,
@@ -70,7 +66,7 @@ const readers: Readonly<Record<Section, SectionReader>> = {
     }),
   },
   effects: {
-    prefix: (...actor) => rowKey([keyspace.state, ...actor, stateTable]),
+    range: (actor) => below(rowKey([keyspace.state, ...actor, stateTable])),
     identity: ([, idempotencyKey]) => ({ idempotencyKey }),
     content(_row, [, id], view) {
       const effect = pendingEffect(view, id as string);
@@ -91,8 +87,7 @@ export async function readPage({ engine, store, log }: Core, clock: Clock, reque
   if (kind === undefined) throw unknownKind(request.kind);
 
   const reader = readers[section];
-  const prefix = reader.prefix(shard, kind.kind, key);
-  const all = below(prefix);
+  const actor = [shard, kind.kind, key];
   const view = new CommittedView({
     kind,
     key,
@@ -103,6 +98,9 @@ export async function readPage({ engine, store, log }: Core, clock: Clock, reque
     rowsReadMax: Number.POSITIVE_INFINITY,
   });
 
+  const generation = await readWithoutBlocking('admin', () => generationOf(view));
+  const all = reader.range(actor, generation);
+
   const itemFrom = (start: RowKey): { readonly at: RowKey; readonly item: object } | undefined => {
     if (!log.serves(shard)) throw notLeader();
     const [row] = store.range({ start, end: all.end, limit: 1 });
@@ -110,7 +108,9 @@ export async function readPage({ engine, store, log }: Core, clock: Clock, reque
 
     // The library's own timers are "$" and a letter, so one seek skips all of them.
     const parts = ownParts(row.key);
-    if (section === 'timers' && /^\$[a-z]/.test(parts[0] as string)) return itemFrom(joinKey(prefix, ['%']));
+    if (section === 'timers' && generation === 0 && /^\$[a-z]/.test(parts[0] as string)) {
+      return itemFrom(rowKey([keyspace.timerName, ...actor, '%']));
+    }
 
     try {
       const content = reader.content(decodeActorRow(kind, row.key, row.value), parts, view);

@@ -12,10 +12,11 @@
  * starts once. An advance that fails stops the run and becomes a dead letter. It changes nothing else.
  */
 import { errorData, type OperationError } from '../../runtime/base/errors.ts';
-import type { ActorKind, EffectFailure, EffectTurn, Turn, View } from '../actor-types.ts';
+import { callMethod, earliestMsField } from '../actor-calls.ts';
+import type { ActorKind, EffectFailure, Turn, View } from '../actor-types.ts';
 import { badArgument } from '../codes.ts';
 import { actorErrorOf, failureOf } from '../errors.ts';
-import { HandlerTurn } from '../handler-turn.ts';
+import type { HandlerTurn } from '../handler-turn.ts';
 import type { RunState, RunStatus } from '../workflow-types.ts';
 import { noSuchRun, runEnded, runExists, runName, runStillRunning, tooManySignals } from './codes.ts';
 import {
@@ -73,7 +74,7 @@ const none: Tally = { count: 0, bytes: 0 };
 
 /** Returns the handlers of a workflow's kind. */
 export function runHandlers(rules: RunRules): Omit<ActorKind, 'name'> {
-  const runOf = (turn: Turn): Run => new Run(turn as EffectTurn, rules);
+  const runOf = (turn: Turn): Run => new Run(turn as HandlerTurn, rules);
   const messages = {
     start: (turn: Turn, input: unknown) => runOf(turn).start(input),
     signal: (turn: Turn, signal: unknown) => runOf(turn).signal(signal),
@@ -131,11 +132,11 @@ function checked<Result>(check: () => Result): Result {
 
 /** One turn of a run. */
 class Run {
-  readonly #turn: EffectTurn;
+  readonly #turn: HandlerTurn;
   readonly #rules: RunRules;
   readonly #head: Head | undefined;
 
-  constructor(turn: EffectTurn, rules: RunRules) {
+  constructor(turn: HandlerTurn, rules: RunRules) {
     this.#turn = turn;
     this.#rules = rules;
     this.#head = turn.get<Head>('head');
@@ -220,7 +221,7 @@ class Run {
 
     // A clock that is ahead must not free the ID, with which the run could start again.
     const dueMs = this.#head!.endedMs! + this.#rules.keepMs;
-    if (HandlerTurn.earliestMs(turn) >= dueMs) this.delete();
+    if (turn[earliestMsField] >= dueMs) this.delete();
     else turn.setTimer('expiry', Math.max(dueMs, turn.nowMs + Math.min(this.#rules.keepMs, expiryRetryMs)));
   }
 
@@ -279,7 +280,7 @@ class Run {
     if (type === 'step') return { ...operation, id: turn.effect(name, input) };
     if (type === 'command' || type === 'query') {
       const handler = name.slice(actor!.kind.length + 1);
-      return { ...operation, id: HandlerTurn.callActor(turn, { ...actor!, role: type, name: handler, input }) };
+      return { ...operation, id: turn[callMethod]({ ...actor!, role: type, name: handler, input }) };
     }
     if (dueMs === undefined) return operation;
 

@@ -67,6 +67,14 @@ export function keyRange(prefix: RowKey, query: RangeQuery): KeyRange {
   return { start, end };
 }
 
+/** The first key parts from `from` up to, but without, `to`. Null is the start or the end of the actor. */
+export type Span = readonly [from: string | null, to: string | null];
+
+export const spanRange = (prefix: RowKey, [from, to]: Span): KeyRange => ({
+  start: from === null ? below(prefix).start : joinKey(prefix, [from]),
+  end: to === null ? below(prefix).end : joinKey(prefix, [to]),
+});
+
 /** Committed rows of one actor: what a query sees. */
 export class CommittedView implements View {
   readonly key: string;
@@ -101,6 +109,10 @@ export class CommittedView implements View {
 
   get<T>(key: readonly KeyPart[]): T | undefined {
     this.#spend(1);
+    return this.getUncharged(key);
+  }
+
+  getUncharged<T>(key: readonly KeyPart[]): T | undefined {
     const full = joinKey(this.#prefix, key);
     const bytes = this.#store.get(full);
     return bytes === undefined ? undefined : (decodeActorRow(this.#kind, full, bytes) as T);

@@ -7,7 +7,7 @@ import type { LogIndex, ShardId } from '../base/ids.ts';
 import { RowFields } from '../codec/row-fields.ts';
 import { CorruptRowError, decodeRow, encodeRow, rowHeaderBytes } from '../codec/row.ts';
 import type { FeatureFlag } from '../node/feature-flags.ts';
-import { joinKey, type KeyPart, keyspace, type RowKey, rowKey } from '../store/keys.ts';
+import { after, joinKey, type KeyPart, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { SpaceLimit } from '../store/space-guard.ts';
 import type { StoredRow } from '../store/store.ts';
@@ -26,7 +26,7 @@ import type {
 import { rowDamaged, turnTooLarge } from './codes.ts';
 import type { BodyHold } from './log.ts';
 import type { CommandId } from './request.ts';
-import { decodeActorRow, keyRange, ownParts } from './reader.ts';
+import { decodeActorRow, keyRange, ownParts, type Span, spanRange } from './reader.ts';
 import type { ShardTime } from './shard-state.ts';
 
 export interface Tell {
@@ -91,6 +91,9 @@ export function rowOf(version: number, written: unknown): Uint8Array | null {
   if (written === undefined) return null;
   return written instanceof EncodedRow ? written.bytes : encodeRow(version, written);
 }
+
+/** The store reads the values too, and each can be large. */
+const keysAtOnce = 16;
 
 export class ActorTurn implements Turn {
   readonly key: string;
@@ -164,6 +167,7 @@ export class ActorTurn implements Turn {
     this.isAnnounced = false;
     this.deadLetter = null;
     this.newFeature = null;
+    this.laterFeature = null;
   }
 
   /** Returns null while the shard has space. It serves the kinds that judge a turn on a full disk by its changes. */
@@ -193,6 +197,14 @@ export class ActorTurn implements Turn {
     const value = decodeActorRow(this.#activation.kind, full, bytes);
     if (this.#activation.kind.isLargeRow?.(value) !== true) this.#activation.remember(full, value, 0 as LogIndex);
     return value as T;
+  }
+
+  /** Like `peek`, but the row, or its absence, stays in the cache. */
+  getUncharged<T>(key: readonly KeyPart[]): T | undefined {
+    const rowsLeft = this.#rowsLeft++;
+    const value = this.get<T>(key);
+    this.#rowsLeft = rowsLeft;
+    return value;
   }
 
   /** Like `get`, but without a charge to the handler's read budget. */
@@ -268,6 +280,27 @@ export class ActorTurn implements Turn {
     const keys = [...merged.keys()].filter((key) => merged.get(key) !== undefined).sort();
     if (reverse) keys.reverse();
     return keys.slice(0, query.limit).map((key) => ({ key: ownParts(key), value: valueOf(merged.get(key)) as T }));
+  }
+
+  /**
+   * Yields the keys of the actor's rows or timers, in no fixed order, for a caller that deletes them. It decodes nothing and does not
+   * charge the read budget. The size of an uncommitted row is 0.
+   */
+  *keysIn(space: string, span: Span): Generator<{ readonly key: RowKey; readonly sizeBytes: number }, void> {
+    const { shard, kind } = this.#activation;
+    const { start, end } = spanRange(rowKey([space, shard, kind.kind, this.key]), span);
+    const overlay = this.#overlay(start, end);
+    for (const [key, dueMs] of this.timerRows) if (key >= start && key < end) overlay.set(key, dueMs);
+    for (const [key, value] of overlay) if (value !== undefined) yield { key, sizeBytes: 0 };
+
+    // The activation tracks gaps only among its own rows.
+    const limit = keysAtOnce;
+    let page = space === keyspace.state ? this.#fromFront(start, end, limit) : this.#store.range({ start, end, limit });
+    for (;;) {
+      for (const { key, value } of page) if (!overlay.has(key)) yield { key, sizeBytes: value.byteLength };
+      if (page.length < limit) return;
+      page = this.#store.range({ start: after(page.at(-1)!.key), end, limit });
+    }
   }
 
   put(key: readonly KeyPart[], value: unknown): void {

@@ -164,7 +164,8 @@ export class ActorControl {
       const stored = this.#nextTimerName(activation, cursor);
       if (stored === undefined) return undefined;
 
-      const isSet = this.#begin(activation).timerDue(stored) !== undefined;
+      const now = this.#begin(activation);
+      const isSet = now.timerDue(stored) !== undefined && activation.kind.control?.isTimerVoid?.(now, stored) !== true;
       return {
         cursor: stored,
         name: isSet ? shownTimerName(activation.kind, stored) : null,

@@ -16,6 +16,8 @@ export interface KindControl {
   whilePaused?(command: Kinded): Kinded | null;
   /** Returns the name that an operator sees, or null for a timer that cannot be cancelled. Default: the stored name. */
   timerName?(stored: string): string | null;
+  /** True for a timer that is still stored, but will not run. A cancel skips it. */
+  isTimerVoid?(turn: Turn, stored: string): boolean;
   /** Removes the rows that belong to a timer, and returns what `restoreTimer` needs. */
   takeTimer?(turn: Turn, stored: string): unknown;
   restoreTimer?(turn: Turn, stored: string, taken: unknown): void;

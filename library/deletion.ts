@@ -1,0 +1,120 @@
+/**
+ * Deletes an actor. The deleting turn starts a new generation (`generations.ts`) and removes the first hidden rows. A timer removes the
+ * rest. Command IDs and pending effects stay, and end by themselves.
+ *
+ * Guarantees:
+ * - A deletion frees rows in its own turn, so `full-store.ts` judges it like any other.
+ * - An actor returns to generation 0 only when it has no row, timer or effect of any generation. So nothing hidden reappears, and a
+ *   deleted actor leaves nothing behind.
+ */
+import { decodeIfIntact } from '../runtime/actor/damaged-rows.ts';
+import { timerExists } from '../runtime/actor/codes.ts';
+import { ownParts, type Span, spanRange } from '../runtime/actor/reader.ts';
+import type { ActorTurn } from '../runtime/actor/turn.ts';
+import { below, keyspace, rowKey } from '../runtime/store/keys.ts';
+import type { ReadableStore } from '../runtime/store/layered-store.ts';
+import type { Turn } from './actor-types.ts';
+import { badArgument } from './codes.ts';
+import { type EffectRow, stateTable } from './effect-rows.ts';
+import { actorErrorOf } from './errors.ts';
+import {
+  generationKey,
+  generationOf,
+  isHiddenTimer,
+  ownTimerName,
+  rowSpan,
+  storedTimerName,
+  sweepTimer,
+  timerSpans,
+} from './generations.ts';
+import { HandlerTurn, payloadTable, putTimerPayload } from './handler-turn.ts';
+import type { Encoded } from './values.ts';
+
+/** With the longest keys, these fit beside the 2 MiB that a handler may write. */
+const firstItemsMax = 256;
+const sweptItemsMax = 1_024;
+const sweptBytesMax = 4 * 1024 * 1024;
+/** IDs sort by time only to the millisecond, so the newest effect need not be the last. */
+const checkedEffectsMax = 64;
+/** An older leader would show the hidden rows. */
+const feature = { name: 'Deletions of actors', level: '0.4.0' } as const;
+/** Only the first deletion of a turn removes rows, so that a loop of them stays within the limits of a turn. */
+const deleting = new WeakSet<ActorTurn>();
+
+type Place = readonly [space: string, span: Span];
+
+/** Returns where the rows and timers of the generations from `first` up to, but without, `end` are. */
+const placesOf = (first: number, end: number): Place[] => [
+  [keyspace.state, rowSpan(first, end)],
+  ...timerSpans(first, end).map((span): Place => [keyspace.timerName, span]),
+];
+
+/**
+ * Deletes all rows and timers of the handler's actor, including those that this turn has written. A later write starts an empty actor.
+ * Pending effects still run, but their `results` and `failures` handlers do not. Command IDs are kept.
+ */
+export function deleteActor(turn: Turn): void {
+  if (!(turn instanceof HandlerTurn)) throw actorErrorOf(badArgument('turn', turn, 'the turn of a handler'));
+
+  HandlerTurn.changeGeneration(turn, (inner) => {
+    const isRepeated = deleting.has(inner);
+    deleting.add(inner);
+    inner.laterFeature = feature;
+    inner.put(generationKey, generationOf(inner) + 1);
+    sweep(inner, isRepeated ? 0 : firstItemsMax);
+  });
+}
+
+/** Removes hidden rows and timers, and sets `sweepTimer` if more remain. */
+export function sweep(turn: ActorTurn, itemsMax = sweptItemsMax): void {
+  const generation = generationOf(turn);
+  if (generation === 0) return;
+
+  let items = 0;
+  let bytes = 0;
+  for (const [space, span] of placesOf(0, generation)) {
+    for (const { key, sizeBytes } of turn.keysIn(space, span)) {
+      if (items++ === itemsMax || bytes >= sweptBytesMax) return turn.setTimer(sweepTimer, turn.nowMs + 1);
+
+      bytes += sizeBytes;
+      if (space === keyspace.state) turn.puts.set(key, undefined);
+      else removeTimer(turn, ownParts(key)[0] as string);
+    }
+  }
+  turn.clearTimer(sweepTimer);
+
+  const effects: Place = [keyspace.state, [stateTable, `${stateTable}!`]];
+  const isEmpty = (place: Place): boolean => turn.keysIn(...place).next().done === true;
+  if ([...placesOf(generation, generation + 1), effects].every(isEmpty)) turn.delete(generationKey);
+}
+
+export function removeTimer(turn: ActorTurn, storedName: string): void {
+  turn.clearTimer(storedName);
+  turn.delete([payloadTable, storedName]);
+}
+
+/** Completes the retry of a timer's dead letter, which the engine has set again. It moves to the present generation. */
+export function restoreTimer(turn: ActorTurn, storedName: string, payload: Encoded): void {
+  const name = ownTimerName(storedName);
+  const present = storedTimerName(generationOf(turn), name);
+  if (isHiddenTimer(turn, storedName)) {
+    if (turn.timerDue(present) !== undefined) throw timerExists(name);
+    turn.setTimer(present, turn.timerDue(storedName)!);
+    turn.clearTimer(storedName);
+  }
+  putTimerPayload(turn, present, payload);
+}
+
+/** True if the present generation has a committed row, timer or effect. */
+export function isListed(store: ReadableStore, shard: number, kind: string, key: string): boolean {
+  const stateKey = [keyspace.state, shard, kind, key];
+  const marker = store.get(rowKey([...stateKey, ...generationKey]));
+  const generation = (marker && decodeIfIntact<number>(marker, () => undefined)) ?? 0;
+  const hasRow = ([space, span]: Place): boolean =>
+    store.range({ ...spanRange(rowKey([space, shard, kind, key]), span), limit: 1 }).length > 0;
+  if (placesOf(generation, generation + 1).some(hasRow)) return true;
+
+  return store
+    .range({ ...below(rowKey([...stateKey, stateTable])), limit: checkedEffectsMax, reverse: true })
+    .some(({ value }) => (decodeIfIntact<EffectRow>(value, () => undefined)?.generation ?? 0) === generation);
+}
