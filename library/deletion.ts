@@ -7,15 +7,13 @@
  * - An actor returns to generation 0 only when it has no row, timer or effect of any generation. So nothing hidden reappears, and a
  *   deleted actor leaves nothing behind.
  */
-import { decodeIfIntact } from '../runtime/actor/damaged-rows.ts';
 import { timerExists } from '../runtime/actor/codes.ts';
-import { ownParts, type Span, spanRange } from '../runtime/actor/reader.ts';
+import type { Span } from '../runtime/actor/reader.ts';
 import type { ActorTurn } from '../runtime/actor/turn.ts';
-import { below, keyspace, rowKey } from '../runtime/store/keys.ts';
-import type { ReadableStore } from '../runtime/store/layered-store.ts';
+import { keyParts, keyspace } from '../runtime/store/keys.ts';
 import type { Turn } from './actor-types.ts';
 import { badArgument } from './codes.ts';
-import { type EffectRow, stateTable } from './effect-rows.ts';
+import { stateTable } from './effect-rows.ts';
 import { actorErrorOf } from './errors.ts';
 import {
   generationKey,
@@ -34,17 +32,15 @@ import type { Encoded } from './values.ts';
 const firstItemsMax = 256;
 const sweptItemsMax = 1_024;
 const sweptBytesMax = 4 * 1024 * 1024;
-/** IDs sort by time only to the millisecond, so the newest effect need not be the last. */
-const checkedEffectsMax = 64;
 /** An older leader would show the hidden rows. */
 const feature = { name: 'Deletions of actors', level: '0.4.0' } as const;
 /** Only the first deletion of a turn removes rows, so that a loop of them stays within the limits of a turn. */
 const deleting = new WeakSet<ActorTurn>();
 
-type Place = readonly [space: string, span: Span];
+export type Place = readonly [space: string, span: Span];
 
 /** Returns where the rows and timers of the generations from `first` up to, but without, `end` are. */
-const placesOf = (first: number, end: number): Place[] => [
+export const placesOf = (first: number, end: number): Place[] => [
   [keyspace.state, rowSpan(first, end)],
   ...timerSpans(first, end).map((span): Place => [keyspace.timerName, span]),
 ];
@@ -78,7 +74,7 @@ export function sweep(turn: ActorTurn, itemsMax = sweptItemsMax): void {
 
       bytes += sizeBytes;
       if (space === keyspace.state) turn.puts.set(key, undefined);
-      else removeTimer(turn, ownParts(key)[0] as string);
+      else removeTimer(turn, keyParts(key).at(-1) as string);
     }
   }
   turn.clearTimer(sweepTimer);
@@ -103,18 +99,4 @@ export function restoreTimer(turn: ActorTurn, storedName: string, payload: Encod
     turn.clearTimer(storedName);
   }
   putTimerPayload(turn, present, payload);
-}
-
-/** True if the present generation has a committed row, timer or effect. */
-export function isListed(store: ReadableStore, shard: number, kind: string, key: string): boolean {
-  const stateKey = [keyspace.state, shard, kind, key];
-  const marker = store.get(rowKey([...stateKey, ...generationKey]));
-  const generation = (marker && decodeIfIntact<number>(marker, () => undefined)) ?? 0;
-  const hasRow = ([space, span]: Place): boolean =>
-    store.range({ ...spanRange(rowKey([space, shard, kind, key]), span), limit: 1 }).length > 0;
-  if (placesOf(generation, generation + 1).some(hasRow)) return true;
-
-  return store
-    .range({ ...below(rowKey([...stateKey, stateTable])), limit: checkedEffectsMax, reverse: true })
-    .some(({ value }) => (decodeIfIntact<EffectRow>(value, () => undefined)?.generation ?? 0) === generation);
 }

@@ -8,7 +8,7 @@ import { type Role, tableOfRole } from './arguments.ts';
 import { cleanupTimer, removeOldIds, runOnce } from './caller-ids.ts';
 import { badArgument, badDefinition, handlerMissing } from './codes.ts';
 import { defineActor } from './define-actor.ts';
-import { isListed, removeTimer, restoreTimer, sweep } from './deletion.ts';
+import { removeTimer, restoreTimer, sweep } from './deletion.ts';
 import {
   cancelEffect,
   type Delivery,
@@ -34,6 +34,7 @@ import {
 } from './handler-turn.ts';
 import type { ActorKind, Turn, View } from './actor-types.ts';
 import { advanceSchedule, repairSchedules, scheduledTimer } from './schedule-rows.ts';
+import { isListed } from './is-listed.ts';
 import { decodeValue, type Encoded, encodedBytes } from './values.ts';
 
 /** The engine caches up to 48,000 rows, so they take about 200 MB at most. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { kindGateOf } from '../../cluster/membership/kind-rollout.ts';
-import { isListed } from '../../library/deletion.ts';
+import { isListed } from '../../library/is-listed.ts';
 import { readPage } from '../../library/operations/actor-pages.ts';
 import { deleteActor } from '../../library/runtime.ts';
 import { Dice } from '../../library/simulator/random.ts';
