@@ -30,7 +30,18 @@ export interface ClientListenerOptions {
   /** The address for clients, such as `10.0.0.1:2590` or `:2590`. */
   readonly listen: string;
   /** Random secrets of at least 32 characters. A function is called every second, so tokens can change without a restart. */
-  readonly tokens: readonly string[] | (() => readonly string[] | Promise<readonly string[]>);
+  readonly tokens: Tokens | (() => Tokens | Promise<Tokens>);
+}
+
+type Tokens = readonly (string | LimitedToken)[];
+
+/** A client token that allows less than a plain string does. Leave an option out rather than pass `undefined`, which is refused. */
+export interface LimitedToken {
+  readonly token: string;
+  /** The only kinds that the client may call, watch and list, as definitions or by name. Default: all. */
+  readonly kinds?: readonly (ActorKind | string)[];
+  /** With `true`, the client may run no command. Default: false. */
+  readonly readOnly?: boolean;
 }
 
 export interface LogEntry {

@@ -26,7 +26,7 @@ export { defineActor, defineEffect } from './define-actor.ts';
 export { deleteActor } from './deletion.ts';
 export { ActorError } from './errors.ts';
 export { listActors } from './list-actors.ts';
-export type { ActorNode, ClientListenerOptions, LogEntry, NodeOptions } from './node-types.ts';
+export type { ActorNode, ClientListenerOptions, LimitedToken, LogEntry, NodeOptions } from './node-types.ts';
 export type { Flow, RunState, RunStatus, Signal, Workflow, WorkflowRun } from './workflow-types.ts';
 export { defineWorkflow } from './workflows/define-workflow.ts';
 export { workflowRun } from './workflows/workflow-run.ts';

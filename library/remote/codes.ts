@@ -7,6 +7,18 @@ export const badToken = (problem: string): OperationError =>
     fix: 'create one with "openssl rand -hex 32", and pass it to connect and in clients.tokens of startNode.',
   });
 
+export const badTokenLimits = (problem: string): OperationError =>
+  refused('badClientToken', {
+    problem: `Invalid entry of clients.tokens: ${problem}.`,
+    fix: "list each token once, as a string or like { token, kinds: ['order'], readOnly: true }.",
+  });
+
+export const notAllowed = (what: string): OperationError =>
+  refused('clientNotAllowed', {
+    problem: `The client token does not allow ${what}. Nothing was changed.`,
+    fix: 'use another token, or change its entry in clients.tokens of startNode.',
+  });
+
 export const tokenRefused = (reasons: string): OperationError =>
   refused('clientTokenRefused', {
     problem: `No node accepted the token (${reasons}).`,

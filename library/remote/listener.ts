@@ -1,12 +1,14 @@
 /**
  * The listener for clients. A node loads it only with the option `clients`.
  *
- * Guarantees: no frame is read before the handshake has proved a token. The connections of a token close when it is revoked.
+ * Guarantees: no frame is read before the handshake has proved a token. The connections of a token close when it is revoked, or when
+ * its limits change.
  */
 import { constants } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { problemOf, refused } from '../../runtime/base/errors.ts';
@@ -19,7 +21,7 @@ import type { ActorKind } from '../actor-types.ts';
 import { badNodeOption } from '../node-options.ts';
 import type { ClientListenerOptions } from '../node-types.ts';
 import { ClientSession, type SessionHost } from './session.ts';
-import { AcceptedTokens, keyOf, tlsOptions } from './tokens.ts';
+import { AcceptedTokens, keyOfEntry, tlsOptions } from './tokens.ts';
 import { lineOf, protocolVersion } from './wire.ts';
 
 /** Starts the listener for one run of the node. */
@@ -47,7 +49,7 @@ export async function planClients(
   const address = typeof listen === 'string' ? parseHostPort(listen.replace(/^:/, '[::]:')) : null;
   if (address === null) throw badNodeOption('clients.listen is not an address with a fixed port', example);
   // An empty entry here is usually a variable that was not set.
-  if (Array.isArray(tokens)) for (const token of tokens) keyOf(token);
+  if (Array.isArray(tokens)) for (const token of tokens) keyOfEntry(token);
   else if (typeof tokens !== 'function') throw badNodeOption('clients.tokens is not an array or a function', example);
 
   const accepted = new AcceptedTokens(tokens, processClock);
@@ -132,9 +134,10 @@ class ClientListener {
     socket.on('error', () => socket.destroy());
     const identity = this.#identities.get(socket) ?? '';
     const { map } = this.#host.cluster.membership;
-    if (map === null || this.#tokens.keyFor(identity) === null) return void socket.destroy();
+    const limits = this.#tokens.limitsFor(identity);
+    if (map === null || limits === null) return void socket.destroy();
 
-    const session = new ClientSession(socket, this.#host);
+    const session = new ClientSession(socket, this.#host, limits);
     this.#sessions.set(session, identity);
     socket.once('close', () => this.#sessions.delete(session));
     socket.write(lineOf(['hello', protocolVersion, map.clusterId]));
@@ -148,7 +151,7 @@ class ClientListener {
   async #check(): Promise<void> {
     await this.#tokens.refresh(this.#host.log);
     for (const [session, identity] of this.#sessions) {
-      if (session.isIdle || this.#tokens.keyFor(identity) === null) session.close();
+      if (session.isIdle || !isDeepStrictEqual(this.#tokens.limitsFor(identity), session.limits)) session.close();
     }
     this.#checkLater();
   }

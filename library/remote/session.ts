@@ -1,8 +1,8 @@
 /**
  * Serves one authenticated connection of a client.
  *
- * Guarantees: a client reaches only the commands and queries that the application defines. Its command IDs pass to the engine, so a
- * retry through any node takes effect once. A client that does not read its answers gets no further call started.
+ * Guarantees: a client reaches only the commands and queries that the application defines and its token allows. Its command IDs pass to
+ * the engine, so a retry through any node takes effect once. A client that does not read its answers gets no further call started.
  */
 import type { Duplex } from 'node:stream';
 import { routerStopping } from '../../cluster/rpc/codes.ts';
@@ -19,6 +19,7 @@ import { badArgument, handlerMissing, kindNotListed, shown } from '../codes.ts';
 import type { Message } from '../handler-turn.ts';
 import { type Encoded, encodedBytes } from '../values.ts';
 import { clientsBusy } from './codes.ts';
+import { requireAllowed, type TokenLimits } from './token-limits.ts';
 import { attemptMsMax, checkedInput, FrameReader, frameBytesMax, idleMsMax, lineOf, toWire } from './wire.ts';
 
 /** The state that all sessions of a node share. */
@@ -54,6 +55,7 @@ const runningMax = 64;
 const principal: Principal = { kind: 'node', id: 'client' };
 
 export class ClientSession {
+  readonly limits: TokenLimits;
   readonly #socket: Duplex;
   readonly #host: SessionHost;
   readonly #reader = new FrameReader();
@@ -64,7 +66,8 @@ export class ClientSession {
   #isScheduled = false;
   #heardMs: number;
 
-  constructor(socket: Duplex, host: SessionHost) {
+  constructor(socket: Duplex, host: SessionHost, limits: TokenLimits) {
+    this.limits = limits;
     this.#socket = socket;
     this.#host = host;
     this.#heardMs = host.clock.monotonicMs();
@@ -107,7 +110,7 @@ export class ClientSession {
     try {
       if (type === 'command' || type === 'query') this.#accept(this.#readCall(type, number, fields));
       else if (type === 'list') this.#accept(this.#readList(number, fields));
-      else if (type === 'watch') this.#watch(number, this.#readActor(fields));
+      else if (type === 'watch') this.#watch(number, this.#readActor(fields, false));
       else if (type === 'unwatch') this.#unwatch(number);
       else throw badArgument('request', type, 'a client of the same version as the nodes');
     } catch (error) {
@@ -116,22 +119,23 @@ export class ClientSession {
     }
   }
 
-  #readKind(fields: FrameFields): ActorKind {
+  #readKind(fields: FrameFields, isCommand: boolean): ActorKind {
     const name = fields.text('kind', frameBytesMax);
+    requireAllowed(this.limits, name, isCommand);
     const kind = this.#host.kinds.get(name);
     if (kind === undefined) throw kindNotListed(name);
     return kind;
   }
 
-  #readActor(fields: FrameFields): ActorRef {
-    const kind = this.#readKind(fields);
+  #readActor(fields: FrameFields, isCommand: boolean): ActorRef {
+    const kind = this.#readKind(fields, isCommand);
     const key = fields.text('key', frameBytesMax);
     requireActor(this.#host.kinds, kind, key);
     return { kind: kind.name, key };
   }
 
   #readList(number: number, fields: FrameFields): AcceptedCall {
-    const kind = this.#readKind(fields);
+    const kind = this.#readKind(fields, false);
     const after = fields.next() as string | null;
     if (after !== null) requireActor(this.#host.kinds, kind, after);
     return { number, bytes: 0, run: (settle) => this.#host.cluster.list!(kind.name, after, settle) };
@@ -139,7 +143,7 @@ export class ClientSession {
 
   #readCall(role: 'command' | 'query', number: number, fields: FrameFields): AcceptedCall {
     const { kinds, cluster } = this.#host;
-    const ref = this.#readActor(fields);
+    const ref = this.#readActor(fields, role === 'command');
     const name = fields.text('name', frameBytesMax);
     if (!Object.hasOwn(kinds.get(ref.kind)![tableOfRole[role]] ?? {}, name)) {
       throw handlerMissing(`${role} ${shown(name)} of "${ref.kind}"`);

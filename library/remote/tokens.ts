@@ -5,11 +5,13 @@
  * unaffected by a CA rotation or a wrong clock, and a token is of no use on the mesh.
  */
 import { createHmac } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { withDeadline } from '../../runtime/base/waiting.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import type { ClientListenerOptions } from '../node-types.ts';
-import { badToken } from './codes.ts';
+import { badToken, badTokenLimits } from './codes.ts';
+import { limitsOf, type TokenLimits } from './token-limits.ts';
 
 /** A key without a stated hash works only with SHA-256 (RFC 8446 §4.2.11). */
 export const tlsOptions = {
@@ -39,11 +41,15 @@ export function keyOf(given: unknown): SharedKey {
   return { identity: derive('identity').toString('hex', 0, 16), psk: derive('key') };
 }
 
+/** Takes an entry of `clients.tokens`. @throws {OperationError} `badClientToken` */
+export const keyOfEntry = (entry: unknown): SharedKey =>
+  keyOf(typeof entry === 'object' && entry !== null ? (entry as { readonly token?: unknown }).token : entry);
+
 /** The tokens that a node accepts now. */
 export class AcceptedTokens {
   readonly #source: ClientListenerOptions['tokens'];
   readonly #clock: Clock;
-  #keys = new Map<string, Uint8Array>();
+  #keys = new Map<string, { readonly psk: Uint8Array; readonly limits: TokenLimits }>();
   #isFailing = false;
 
   constructor(source: ClientListenerOptions['tokens'], clock: Clock) {
@@ -52,26 +58,39 @@ export class AcceptedTokens {
   }
 
   keyFor(identity: string): Uint8Array | null {
-    return this.#keys.get(identity) ?? null;
+    return this.#keys.get(identity)?.psk ?? null;
   }
 
-  /** An invalid entry throws only after the others apply, so that it cannot hold up a revocation. */
+  limitsFor(identity: string): TokenLimits | null {
+    return this.#keys.get(identity)?.limits ?? null;
+  }
+
+  /** An invalid entry throws only after the others apply, so that it cannot hold up a revocation. Its token is revoked. */
   async read(): Promise<void> {
     const pending = Promise.resolve(typeof this.#source === 'function' ? this.#source() : this.#source);
     const tokens = await withDeadline(this.#clock, readMsMax, pending, () => badToken('clients.tokens timed out'));
     if (!Array.isArray(tokens)) throw badToken('clients.tokens did not return an array');
 
     const errors: unknown[] = [];
+    const doubtful = new Set<string>();
     this.#keys = new Map();
     for (const token of tokens as unknown[]) {
       if (typeof token === 'string' && token.trim() === '') continue;
+
+      let key: SharedKey | undefined;
       try {
-        const { identity, psk } = keyOf(token);
-        this.#keys.set(identity, psk);
+        key = keyOfEntry(token);
+        const limits = limitsOf(token);
+        if (!isDeepStrictEqual(this.limitsFor(key.identity) ?? limits, limits)) {
+          throw badTokenLimits('its token is also listed with other limits');
+        }
+        this.#keys.set(key.identity, { psk: key.psk, limits });
       } catch (error) {
         errors.push(error);
+        if (key !== undefined) doubtful.add(key.identity);
       }
     }
+    for (const identity of doubtful) this.#keys.delete(identity);
     if (errors.length > 0) throw errors[0];
   }
 

@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { ClientSession } from '../../../library/remote/session.ts';
+import { noLimits } from '../../../library/remote/token-limits.ts';
 import { idleMsMax, lineOf } from '../../../library/remote/wire.ts';
 import type { Settle } from '../../../runtime/actor/request.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { notebook } from '../fixtures/notebook.ts';
 
-function openSession(isReading = true) {
+function openSession(isReading = true, limits = noLimits) {
   const clock = new FakeClock();
   const codes: string[] = [];
   const started: Settle[] = [];
@@ -21,14 +22,18 @@ function openSession(isReading = true) {
   });
   const start = (_request: unknown, settle: Settle) => void started.push(settle);
   const load = { calls: 0, bytes: 0, watches: 0 };
-  const session = new ClientSession(socket, {
-    cluster: { router: { ask: start, query: start }, watches: { expectChange: () => () => undefined } },
-    kinds: new Map([['notebook', notebook]]),
-    log: { warn: () => undefined },
-    isStopping: false,
-    clock,
-    load,
-  });
+  const session = new ClientSession(
+    socket,
+    {
+      cluster: { router: { ask: start, query: start }, watches: { expectChange: () => () => undefined } },
+      kinds: new Map([['notebook', notebook]]),
+      log: { warn: () => undefined },
+      isStopping: false,
+      clock,
+      load,
+    },
+    limits,
+  );
 
   async function send(frames: unknown[][]) {
     socket.push(frames.map(lineOf).join(''));
@@ -45,6 +50,8 @@ void test('client session: only the handlers of the application reach the router
   const refusals = [
     ['kindNotListed', 'query', 1, 'cluster', 'cluster', 'map', ''],
     ['kindNotListed', 'watch', 1, 'cluster', 'cluster'],
+    ['kindNotListed', 'list', 1, 'cluster', null],
+    ['badActorKey', 'list', 1, 'notebook', 7],
     ['handlerMissing', 'query', 1, 'notebook', 'a', 'constructor', ''],
     ['handlerMissing', 'command', 1, 'notebook', 'a', '', ''],
     ['badArgument', 'notice', 1, 'notebook', 'a', 'write', ''],
@@ -59,6 +66,18 @@ void test('client session: only the handlers of the application reach the router
     refusals.map(([code]) => code),
   );
   assert.equal(started.length, 0);
+});
+
+void test('client session: a token without the kind reaches it by no request', async () => {
+  const { send, codes, load } = openSession(true, { kinds: ['other'], readOnly: false });
+  await send([
+    ['command', 1, 'notebook', 'a', 'write', '', null, 'caller', 1, 1, 100],
+    ['query', 2, 'notebook', 'a', 'read', ''],
+    ['watch', 3, 'notebook', 'a'],
+    ['list', 4, 'notebook', null],
+  ]);
+  assert.deepEqual(codes, Array(4).fill('clientNotAllowed'));
+  assert.deepEqual(load, { calls: 0, bytes: 0, watches: 0 });
 });
 
 void test('client session: calls and watches are limited, and a disconnect releases them', async () => {

@@ -14,7 +14,7 @@ import { repositoryRoot } from '../../../drill/harness/child.ts';
 import { MeshProxy } from '../../../drill/harness/mesh-proxy.ts';
 import { steadyPort } from '../../../drill/harness/process-ports.ts';
 import { until } from '../../../drill/harness/wait.ts';
-import { ActorError, type Actors, connect, type ConnectOptions } from '../../../library/client.ts';
+import { ActorError, type Actors, connect, type ConnectOptions, listActors } from '../../../library/client.ts';
 import { type ClientListenerOptions, defineActor, type NodeOptions, startNode } from '../../../library/runtime.ts';
 import { AdminClient } from '../../../runtime/cli/admin-client.ts';
 import { onlyInLongRun } from '../../support/long-run.ts';
@@ -145,6 +145,25 @@ void test('a revoked token loses its connections, and a rotated one keeps its wa
   await assert.rejects(revoked.next(), { code: 'clientTokenRefused' });
   await client.actor(counter, 'a').ask('add');
   assert.equal((await rotated.next()).value, 1);
+});
+
+void test('a limited token allows only its part, and a change reaches open connections', async (t) => {
+  let limits: object = { kinds: [counter], readOnly: true };
+  const { node, address } = await start(t, () => [{ token, ...limits }]);
+  const client = await open(t, [address]);
+  const refusal = { code: 'clientNotAllowed', transient: false };
+  await node.actor(counter, 'a').ask('add');
+
+  const watch = watchOf(client, 'a');
+  assert.equal((await watch.next()).value, 1);
+  assert.deepEqual(await Array.fromAsync(listActors(client, counter)), ['a']);
+  assert.deepEqual(await Array.fromAsync(listActors(client, counter, { after: 'a' })), []);
+  await assert.rejects(client.actor(counter, 'a').ask('add'), refusal);
+  await assert.rejects(Array.fromAsync(listActors(client, account)), refusal);
+
+  limits = { kinds: ['account'] };
+  await assert.rejects(watch.next(), refusal);
+  assert.deepEqual(await Array.fromAsync(listActors(client, account)), []);
 });
 
 void test('a server with a certificate instead of the token is refused', async (t) => {
