@@ -6,6 +6,7 @@
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { isKeyText, rowKey } from '../../runtime/store/keys.ts';
+import { listIncomplete } from './codes.ts';
 
 /** What one node told. */
 export interface Share {
@@ -32,7 +33,7 @@ type Sharded = { readonly shard: number };
 
 /** Topics that are told by all nodes together. */
 export const gathered: ReadonlyMap<string, Gathered> = new Map<string, Gathered>([
-  ['actors', { needsAll: true, merge: mergeActors }],
+  ['actors', { needsAll: true, merge: mergeActorPage }],
   ['findActors', { needsAll: true, merge: mergeActors }],
   ['events', { needsAll: 'ifNothing', merge: mergeEvents }],
   ['findEvents', { needsAll: 'ifNothing', merge: mergeSubjects }],
@@ -74,6 +75,20 @@ function mergeActors({ shares, isFrom, argument, shardCount }: Shares): string[]
   }
   const inOrder = [...keys].sort(([a], [b]) => (a < b ? -1 : 1));
   return inOrder.slice(0, limitOf(argument)).map(([, key]) => key);
+}
+
+/** A full share may have spent its places on a shard that has moved. Its other shards are then known only up to its last key. */
+function mergeActorPage(of: Shares): string[] {
+  const keys = mergeActors(of);
+  const lastAt = limitOf(of.argument) - 1;
+  const end = keys[lastAt];
+  for (const share of of.shares) {
+    const last = share.value[lastAt];
+    if (typeof last !== 'string' || !isKeyText(last) || ![...share.shards].some((shard) => of.isFrom(share, shard)))
+      continue;
+    if (end === undefined || rowKey([last]) < rowKey([end])) throw listIncomplete(`a shard of ${share.node} has moved`);
+  }
+  return keys;
 }
 
 function mergeEvents(of: Shares): unknown[] {

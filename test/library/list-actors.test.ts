@@ -1,8 +1,11 @@
 /** `listActors` in a simulated cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { gathered } from '../../cluster/rpc/merging.ts';
 import { type ActorError, defineActor, listActors } from '../../library/runtime.ts';
 import { simulate } from '../../library/testing.ts';
+import { shardOf } from '../../runtime/actor/shard.ts';
+import { nodeId } from '../../runtime/base/ids.ts';
 import { notebook } from './fixtures/notebook.ts';
 
 const alarm = defineActor({
@@ -33,6 +36,22 @@ void test('listActors yields the keys of one kind in byte order, over several pa
       assert.throws(() => listActors({} as never, notebook), { code: 'badArgument' });
     },
   });
+});
+
+void test('a page fails if a node has filled it from a shard that has moved', () => {
+  const keysIn = (shard: number): string[] =>
+    'abcdefghij'.split('').filter((key) => shardOf('notebook', key, 2) === shard);
+  const former = { node: nodeId('n1'), shards: new Set([0, 1]), value: keysIn(1).slice(0, 2) };
+  const merge = (value: string[]) =>
+    gathered.get('actors')!.merge({
+      shares: [former, { node: nodeId('n2'), shards: new Set([1]), value }],
+      isFrom: (share, shard) => (share === former) === (shard === 0),
+      argument: { kind: 'notebook', limit: 2 },
+      shardCount: 2,
+    });
+
+  assert.deepEqual(merge(former.value), former.value);
+  assert.throws(() => merge([]), { code: 'listIncomplete', transient: true });
 });
 
 void test('under faults, a list is complete or fails with a transient error', async () => {
