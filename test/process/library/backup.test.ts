@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { steadyPort } from '../../../drill/harness/process-ports.ts';
 import { until } from '../../../drill/harness/wait.ts';
-import { defineActor } from '../../../library/runtime.ts';
+import { defineActor, listActors } from '../../../library/runtime.ts';
+import { drawer } from '../../library/fixtures/drawer.ts';
 import { digestsOf, filesWith } from '../../support/directory-content.ts';
 import { onlyInLongRun } from '../../support/long-run.ts';
 import { ann, nodeFor } from '../../support/process-place.ts';
@@ -51,6 +52,22 @@ void test('a backup during transfers restores the total, the IDs, the row versio
   const node = await start(t, restored, { kinds: [account, newer] });
   await assertTotal(node);
   assert.equal(await node.actor(newer, 'a').query('read'), 'before from 2');
+});
+
+void test('a backup restores deleted actors as deleted, and keeps what was written after a deletion', async (t) => {
+  const [data, target, restored] = [newPath(t), newPath(t), newPath(t)];
+  const original = await start(t, data, { kinds: [drawer] });
+  await original.actor(drawer, 'gone').ask('take', [['rows', 'old', 3_000]], { id: 'fill' });
+  await original.actor(drawer, 'gone').ask('take', [['delete']]);
+  await original.actor(drawer, 'again').ask('take', [['rows', 'old', 3_000], ['delete'], ['rows', 'new', 1]]);
+  await screen(`backup create --data ${data} --to ${target}`);
+  await stopAll(original);
+
+  await screen(`restore --from ${target} --data ${restored}`);
+  const node = await start(t, restored, { kinds: [drawer] });
+  await node.actor(drawer, 'gone').ask('take', [['rows', 'old', 3_000]], { id: 'fill' });
+  assert.deepEqual(await Array.fromAsync(listActors(node, drawer)), ['again']);
+  assert.match(await screen(`actor show drawer again --data ${restored}`), /rows:\n {2}\["new",0].*\ntimers: none/);
 });
 
 /** Starts three nodes, the first of them on `data`. */
