@@ -22,7 +22,9 @@ import type { LibraryConfig } from './config.ts';
 import { effectService } from './effect-service.ts';
 import { limitActor } from './limit-actor.ts';
 import { listThrough } from './list-actors.ts';
+import type { MetricsListener } from './operations/metrics.ts';
 import { backupSchedule, operationsOf } from './operations/services.ts';
+import type { NodeReadiness, RunHealth } from './readiness.ts';
 import type { ServeClients } from './remote/listener.ts';
 
 /** The facts that all runs of a node share. */
@@ -40,9 +42,11 @@ export interface NodePlan {
   readonly log: Logger;
   /** Aborted when the node begins to refuse the calls of its application, including those of effects. */
   readonly closing: AbortController;
+  readonly readiness: NodeReadiness;
+  readonly metricsListener: MetricsListener | undefined;
 }
 
-export interface NodeRun {
+export interface NodeRun extends RunHealth {
   readonly cluster: ClusterAccess;
   /** The cluster's request to stop or restart this node. */
   readonly shutdown: ComposedNode['shutdown'];
@@ -86,6 +90,7 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     map: () => composed.member()?.cluster.membership.map ?? null,
   });
   const services = [clockService(clock, log), ...operations.services];
+  if (plan.metricsListener !== undefined) services.push(plan.metricsListener.service);
   const closing = plan.closing.signal;
   services.push(await effectService({ kinds: operations.effectKinds, clock, log, fatal, failed, closing }));
   if (config.discovery.url.length > 0) {
@@ -100,6 +105,7 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     kinds: new Map([...systemKinds, ...operations.kinds].map((kind) => [kind.kind, kind])),
     hintedKinds: [],
     isDefaultListen: false,
+    isCutOffFromStart: true,
     log,
     clock,
     storeKey,
@@ -136,7 +142,8 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     const access = { router, watches, list: list! };
     clients = await plan.serveClients?.({ ...access, membership: cluster.membership }, clock, log);
     failed.throwIfAborted();
-    return { cluster: access, shutdown: composed.shutdown, failed, stop };
+    const health = { health: () => composed.node.health, isAccepted: () => cluster.membership.isAccepted };
+    return { ...health, cluster: access, shutdown: composed.shutdown, failed, stop };
   } catch (error) {
     const cause: unknown = failed.aborted ? failed.reason : error;
     await stop();

@@ -60,3 +60,17 @@ export interface ActorNode extends Actors {
   /** Hands leadership to other nodes, and releases the directory, the port and all timers. It may be repeated, and never rejects. */
   close(): Promise<void>;
 }
+
+/** The result of `readinessOf`. */
+export interface Readiness {
+  readonly isReady: boolean;
+  /** Empty if the node is ready. */
+  readonly reasons: readonly UnreadyReason[];
+}
+
+export interface UnreadyReason {
+  /** A stable name for the cause. Later releases may add others. */
+  readonly code: 'starting' | 'joining' | 'cutOff' | 'lowSpace' | 'draining' | 'closing' | 'closed' | (string & {});
+  /** The cause in words, for an operator. */
+  readonly text: string;
+}

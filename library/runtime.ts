@@ -26,11 +26,20 @@ export { defineActor, defineEffect } from './define-actor.ts';
 export { deleteActor } from './deletion.ts';
 export { ActorError } from './errors.ts';
 export { listActors } from './list-actors.ts';
-export type { ActorNode, ClientListenerOptions, LimitedToken, LogEntry, NodeOptions } from './node-types.ts';
 export type { Flow, RunState, RunStatus, Signal, Workflow, WorkflowRun } from './workflow-types.ts';
 export { defineWorkflow } from './workflows/define-workflow.ts';
 export { workflowRun } from './workflows/workflow-run.ts';
 export { nextCronTime, setSchedule } from './schedules.ts';
+export type {
+  ActorNode,
+  ClientListenerOptions,
+  LimitedToken,
+  LogEntry,
+  NodeOptions,
+  Readiness,
+  UnreadyReason,
+} from './node-types.ts';
+export { readinessOf } from './readiness.ts';
 
 /** Opens, founds or joins a cluster, and resolves when this node accepts calls. @throws {ActorError} Nothing stays open then. */
 export async function startNode(options: NodeOptions): Promise<ActorNode> {

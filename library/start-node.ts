@@ -22,12 +22,15 @@ import { joinIfNew } from './node-joining.ts';
 import { backupWarnings, checkOptions, configSourcesOf, loggerOf } from './node-options.ts';
 import { type NodePlan, type NodeRun, startRun, systemKinds } from './node-run.ts';
 import type { ActorNode, NodeOptions } from './node-types.ts';
+import type { MetricsListener } from './operations/metrics.ts';
+import { NodeReadiness, readinessByNode } from './readiness.ts';
 
 /** Calls that wait for a majority must not hold up `close` until their own timeout. */
 const drainMsMax = 5_000;
 
 /** Opens, founds or joins a cluster, and resolves when this node accepts calls. @throws {ActorError} Nothing stays open then. */
 export async function startNode(options: NodeOptions): Promise<ActorNode> {
+  let metricsListener: MetricsListener | undefined;
   try {
     checkOptions(options);
     const kinds = [...engineKindsOf(options.kinds).values()];
@@ -45,11 +48,18 @@ export async function startNode(options: NodeOptions): Promise<ActorNode> {
       options.clients &&
       (await (await import('./remote/listener.ts')).planClients(options.clients, options.kinds, systemClock));
     const closing = new AbortController();
-    const plan = { config, version, kinds, effectKinds, isTrial, features, serveClients, log, closing };
+    const readiness = new NodeReadiness(closing.signal);
+    if (config.metrics.listen.length > 0) {
+      const { listenForMetrics } = await import('./operations/metrics.ts');
+      metricsListener = await listenForMetrics({ config, clock: systemClock, log, readiness: () => readiness.read() });
+    }
+    const probes = { readiness, metricsListener };
+    const plan = { config, version, kinds, effectKinds, isTrial, features, serveClients, log, closing, ...probes };
     await joinIfNew(plan, sources, options.token?.trim() ?? '');
     const own = holdsRehearsal(config.data) ? isolated(plan) : plan;
     return handleOf(own, await startRun(own), options);
   } catch (error) {
+    await metricsListener?.close();
     throw actorErrorOf(error);
   }
 }
@@ -70,7 +80,11 @@ function isolated(plan: NodePlan): NodePlan {
 function handleOf(plan: NodePlan, run: NodeRun, { kinds, onFatal }: NodeOptions): ActorNode {
   const client = new ActorClient({ kinds, cluster: null, clock: systemClock, random: systemRandom });
   const closing = Promise.withResolvers<void>();
-  const ended = serve(plan, run, client, closing.promise).then(
+  const served = serve(plan, run, client, closing.promise).finally(async () => {
+    await plan.metricsListener?.close();
+    plan.readiness.isClosed = true;
+  });
+  const ended = served.then(
     () => null,
     (err: unknown): ActorError => {
       client.close(err);
@@ -81,7 +95,7 @@ function handleOf(plan: NodePlan, run: NodeRun, { kinds, onFatal }: NodeOptions)
   // `close` waits for `ended`, because waiting for this promise would mark its rejection as handled.
   const closed = ended.then((error) => (error === null ? undefined : Promise.reject(error)));
   if (onFatal !== undefined) void closed.catch(onFatal);
-  return {
+  const node: ActorNode = {
     nodeId: plan.config.node.id,
     actor: client.actor,
     closed,
@@ -92,6 +106,8 @@ function handleOf(plan: NodePlan, run: NodeRun, { kinds, onFatal }: NodeOptions)
       await ended;
     },
   };
+  readinessByNode.set(node, plan.readiness);
+  return node;
 }
 
 /** Settles when the last run has stopped. @throws its fatal error, or the error of a restart */
@@ -100,11 +116,14 @@ async function serve(plan: NodePlan, run: NodeRun, client: ActorClient, closing:
   let isRestart: boolean;
   failed.addEventListener('abort', () => client.close(failed.reason));
   client.use(cluster);
+  plan.readiness.run = run;
   try {
     const requests = [closing.then(() => false), shutdown.requested.then(() => shutdown.isRestart)];
     isRestart = await unlessAborted(failed, Promise.race(requests));
-    if (isRestart) client.use(null);
-    else {
+    if (isRestart) {
+      client.use(null);
+      plan.readiness.run = null;
+    } else {
       plan.closing.abort();
       await waitAtMost(systemClock, drainMsMax, client.drain());
       client.close();

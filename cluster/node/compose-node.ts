@@ -23,6 +23,8 @@ export interface NodeApplication<Settings>
     Omit<NodeClusterOptions, 'kinds' | 'closeFor' | 'restart' | 'movedOff'> {
   readonly config: ClusterConfig & { readonly scrub: ScrubConfig };
   readonly services: readonly Service<Settings>[];
+  /** Reports a node as cut off even if it has never reached the leaders since its start. */
+  readonly isCutOffFromStart?: boolean;
   /** Called when the node begins or ceases to refuse new sessions. */
   readonly setDrained?: (isDrained: boolean) => void;
   /** Lets the clients finish before a stop, while leadership moves to other nodes. Never rejects. */
@@ -69,7 +71,7 @@ export function composeNode<Settings>(application: NodeApplication<Settings>): C
       return member.cluster;
     },
     beforeEdges: () => leadersFound(member!.cluster, clock),
-    watchCutOff: (tell) => watchCutOff(member!.cluster, clock, tell),
+    watchCutOff: (tell) => watchCutOff(member!.cluster, clock, tell, application.isCutOffFromStart),
     problems: () => [
       ...services.problems(),
       ...member!.twins.problems(),

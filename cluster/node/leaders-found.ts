@@ -44,11 +44,17 @@ const cutOffText =
  * Tells why this node is of no use once it has lacked the leaders of most shards for some seconds, and null when that ends. A node
  * that lacks only some stays in use, because those shards may have no quorum anywhere.
  * It reports nothing before the node has served once, because a rolling start of a stopped cluster waits for each node to be ready.
+ * @param isFromStart true to report it then too
  * @returns what ends it
  */
-export function watchCutOff(cluster: LeaderView, clock: Clock, tell: (why: string | null) => void): () => void {
+export function watchCutOff(
+  cluster: LeaderView,
+  clock: Clock,
+  tell: (why: string | null) => void,
+  isFromStart: boolean = false,
+): () => void {
   const shards = cluster.host.status().map(({ shard }) => shard);
-  let looksWithout: number | null = null;
+  let looksWithout: number | null = isFromStart ? 0 : null;
   let cancel: () => void;
   const look = (): void => {
     cancel = clock.after(watchMs, look);

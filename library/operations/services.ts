@@ -40,7 +40,7 @@ export const backupSchedule: ActorKind = { ...schedule, kind: 'ringpost.backup',
 /** Runs on the leader of the shard. Only library nodes have it, so a mail server cannot return a row. */
 export const actorPage = coreMethod<PageRequest, ActorPage>('actorPage');
 
-/** Opens nothing before the services start. @throws {OperationError} if the address for the metrics is unusable */
+/** Opens nothing before the services start. */
 export async function operationsOf(node: OperatedNode): Promise<Operations> {
   const { config, kinds, effectKinds } = node;
   const operations: Operations = {
@@ -69,14 +69,13 @@ export async function operationsOf(node: OperatedNode): Promise<Operations> {
 
   if (config.metrics.listen.length > 0) {
     const { countedEffects, countedKinds } = await import('./counts.ts');
-    const { metricsService } = await import('./metrics.ts');
     let counts: NodeCounts | undefined;
     const turns = countedKinds(node, (kind) => counts?.counter('ringpost_dead_letters_total', kind).add());
     const effects = countedEffects(node);
 
     operations.kinds = turns.kinds;
     operations.effectKinds = effects.kinds;
-    operations.services.push(await metricsService(node), { attach: (_core, opened) => void (counts = opened) });
+    operations.services.push({ attach: (_core, opened) => void (counts = opened) });
     operations.metrics.push(turns.table, effects.table);
   }
 

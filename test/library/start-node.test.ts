@@ -6,12 +6,14 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { joinThroughSeeds } from '../../cluster/admin/cli/join-through-seeds.ts';
+import { memberOrder } from '../../cluster/admin/endpoints.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
-import { defineActor, type NodeOptions, startNode } from '../../library/runtime.ts';
+import { defineActor, type NodeOptions, readinessOf, startNode } from '../../library/runtime.ts';
 import { adminSocketPath } from '../../runtime/admin/admin-socket.ts';
 import { stoppableClock } from '../../runtime/base/clock.ts';
 import { tryLater } from '../../runtime/base/errors.ts';
 import { systemRandom } from '../../runtime/base/random.ts';
+import { AdminClient } from '../../runtime/cli/admin-client.ts';
 import { formatStoreKey, generateStoreKey } from '../../runtime/store/sealing/store-key.ts';
 import { digestsOf, filesWith } from '../support/directory-content.ts';
 import { FakeClock } from '../support/fake-clock.ts';
@@ -73,6 +75,37 @@ void test('close finishes the accepted calls, and the next start has the name an
   assert.deepEqual(digestsOf(data), before);
   const second = await start(t, { data });
   assert.deepEqual([second.nodeId, await second.book.query('read')], ['alpha', ['last']]);
+});
+
+void test('a node reports its readiness to the program and to probes, until it is closed', async (t) => {
+  const at = `127.0.0.1:${await steadyPort()}`;
+  const options = { kinds: [notebook], data: tempDir(t), log: () => undefined, config: { 'metrics.listen': at } };
+  const probe = async (path: string): Promise<[number, any]> => {
+    const response = await fetch(`http://${at}${path}`);
+    return [response.status, await response.json()];
+  };
+  // A failed start releases the port.
+  await assert.rejects(startNode({ ...options, token: 'x' }), { code: 'badNodeOption' });
+  const node = await startNode(options);
+  atEnd(t, () => node.close());
+  const codes = (): string[] => readinessOf(node).reasons.map(({ code }) => code);
+
+  assert.deepEqual(readinessOf(node), { isReady: true, reasons: [] });
+  assert.deepEqual(await probe('/readyz'), [200, { status: 'ready' }]);
+  assert.throws(() => readinessOf({ ...node }), { name: 'ActorError', code: 'badArgument' });
+
+  await new AdminClient(options.data).call(memberOrder, { order: { kind: 'drain' }, isPlan: false });
+  assert.deepEqual(codes(), ['draining']);
+  const [status, { reasons }] = await probe('/readyz');
+  assert.equal(status, 503);
+  assert.match(reasons[0], /^draining: /);
+  assert.deepEqual(await probe('/healthz'), [200, { status: 'alive' }]);
+
+  const closing = node.close();
+  assert.deepEqual(codes(), ['closing']);
+  await closing;
+  assert.deepEqual(codes(), ['closed']);
+  await assert.rejects(probe('/healthz'));
 });
 
 void test('an effect that its closing node refuses runs again, and the default log explains a real failure', async (t) => {
