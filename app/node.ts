@@ -16,6 +16,7 @@ import { listenersApi } from '../cluster/admin/cluster-listeners.ts';
 import { isOn } from '../cluster/membership/metadata/features.ts';
 import { isDefaultMeshListen } from '../cluster/mesh/advertised-address.ts';
 import { type NodeApplication, type ComposedNode, composeNode } from '../cluster/node/compose-node.ts';
+import { groupPortsOf, replicasCondition } from '../cluster/node/group-ports.ts';
 import type { NodeCluster } from '../cluster/node/node-cluster.ts';
 import { systemClock } from '../runtime/base/clock.ts';
 import type { LoadedConfig } from '../runtime/config/load.ts';
@@ -46,8 +47,6 @@ export interface NodeParts extends Required<Pick<NodeOptions, 'version' | 'log' 
 
 /** A witness must fit in 256 MB. Its garbage collection pauses delay no message, because two other nodes form the quorum. */
 const witnessHeap = { workingBytesMax: 48 * 1024 * 1024 };
-
-const replicasCondition = 'replicas';
 
 type Settings = SettingsAnswers['all'];
 
@@ -126,12 +125,7 @@ async function openGroupMember({ loaded: { config }, log }: NodeParts, composed:
     clock: systemClock,
     random: systemRandom,
     log,
-    latestMap: () => composed().member()!.latestMap(),
-    isAccepted: () => composed().member()!.cluster.membership.isAccepted,
-    holdReadiness: (reason) => composed().node.setCondition(replicasCondition, reason),
-    requireVoters(count) {
-      composed().member()!.cluster.host.regionGate.votersMin = count;
-    },
+    ...groupPortsOf(composed),
   });
 }
 

@@ -8,6 +8,7 @@ import type { NodeHooks } from '../actors/admin/start/setup/start-commands.ts';
 import type { ProgramFacts } from '../runtime/cli/cli-row.ts';
 import { withoutClientListeners } from '../actors/base/config/config.ts';
 import { edgeSpecs } from '../actors/edge/edge-specs.ts';
+import { asGroupMember } from '../cluster/admin/peer-group/member-config.ts';
 import { readMembership } from '../cluster/identity/identity-files.ts';
 import { systemClock } from '../runtime/base/clock.ts';
 import { setMemoryLimit } from '../runtime/base/memory.ts';
@@ -26,7 +27,7 @@ import type { Config } from './config.ts';
 import { composeLogs, needsLogThread } from './logs.ts';
 import { metrics } from './metrics.ts';
 import { enterRehearsal, isRehearsal, withoutPeers } from '../runtime/node/rehearsal.ts';
-import { holdsNode, holdsRehearsal, readDataHeader, requireApplication } from '../runtime/store/data-directory.ts';
+import { holdsRehearsal, requireApplication } from '../runtime/store/data-directory.ts';
 import { rehearsalNotice } from '../actors/admin/cluster-wording.ts';
 
 /** A witness must fit in 256 MB, and no mail waits for its worker. So the worker frees the garbage of its start at once. */
@@ -40,14 +41,6 @@ function configInUse(given: Config, isWitness: boolean): Config {
   if (!isRehearsal()) return own;
   // The socket may be that of the original, and lead its local mail here.
   return { ...withoutPeers(own), sendmail: { ...config.sendmail, socket: 'off' } };
-}
-
-/** A replacement has the configuration of its predecessor and another name. */
-function asGroupMember(config: Config): Config {
-  const { data, node, mesh, join } = config;
-  const id = holdsNode(data) ? readDataHeader(data).nodeId : node.id;
-  const seeds = [...mesh.seeds, ...join.peers.filter((peer) => peer !== join.self)];
-  return { ...config, node: { ...node, id }, mesh: { ...mesh, seeds } };
 }
 
 /** Settles when the node has stopped. @throws {OperationError} when it cannot start */

@@ -1,4 +1,5 @@
 /** The configuration keys of a node that an application starts with `startNode`. */
+import { peerGroupConfig } from '../cluster/admin/peer-group/config.ts';
 import { discoveryConfig } from '../cluster/discovery/config.ts';
 import { memberConfig } from '../cluster/membership/config.ts';
 import { meshConfig } from '../cluster/mesh/config.ts';
@@ -15,6 +16,7 @@ const parts = [
   memberConfig,
   dnsConfig,
   meshConfig,
+  peerGroupConfig,
   discoveryConfig,
   storeConfig,
   scrubConfig,

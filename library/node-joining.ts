@@ -2,6 +2,7 @@
  * Decides whether a library node founds a cluster, joins one, or already belongs to one.
  *
  * Guarantees: a new node with seeds or a token joins or fails. It never founds a second cluster.
+ * Leaves to others: the decision in a fixed group of peers (`cluster/admin/peer-group/`).
  */
 import { caHash } from '../cluster/identity/certificates.ts';
 import { hasKey, readMembership } from '../cluster/identity/identity-files.ts';
@@ -13,7 +14,9 @@ import { systemClock as clock } from '../runtime/base/clock.ts';
 import { type OperationError, tryLater } from '../runtime/base/errors.ts';
 import { systemRandom as random } from '../runtime/base/random.ts';
 import { dnsServersOf, formatHostPort } from '../runtime/config/host-ports.ts';
+import { joinSecretVariable } from '../runtime/config/join-variables.ts';
 import type { ConfigSources } from '../runtime/config/load.ts';
+import { type Environment, variablePrefix } from '../runtime/config/schema.ts';
 import { requireFreeAddresses } from '../runtime/node/listening.ts';
 import { holdsNode, holdsRehearsal, requireNoUnfinishedRestore } from '../runtime/store/data-directory.ts';
 import { configSchema, type LibraryConfig } from './config.ts';
@@ -31,6 +34,7 @@ export async function joinIfNew(plan: NodePlan, sources: ConfigSources, token: s
   const { data, mesh, join, store } = plan.config;
   requireNoUnfinishedRestore(data);
   if (holdsNode(data)) return checkMember(plan.config, token);
+  if (plan.joinSecret !== undefined) return askPeers(plan, sources, plan.joinSecret);
   const isFounder = mesh.seeds.length === 0 && token === '' && join.role === 'full';
   // A first node writes its header before its key, and a joining node after it.
   if (isFounder && hasKey(data))
@@ -50,10 +54,35 @@ export async function joinIfNew(plan: NodePlan, sources: ConfigSources, token: s
   // The first write of a store would wait for space without a limit.
   if (isFounder) requireRoom(data, store.freeBytesMin, 'full');
   else parseToken(token);
-  await requireFreeAddresses(new Map([['mesh.listen', mesh.listen]]), (_key, host, port, error) =>
+  await requireMeshAddress(plan.config);
+  if (!isFounder) await joinCluster(plan, sources, token);
+}
+
+const requireMeshAddress = ({ mesh }: LibraryConfig): Promise<void> =>
+  requireFreeAddresses(new Map([['mesh.listen', mesh.listen]]), (_key, host, port, error) =>
     meshListenFailed(formatHostPort({ host, port }), error),
   );
-  if (!isFounder) await joinCluster(plan, sources, token);
+
+/** Returns when this node has joined its peers, or must found their cluster. */
+async function askPeers(plan: NodePlan, sources: ConfigSources, secret: string): Promise<void> {
+  const { config, version, features, log } = plan;
+  requireRoom(config.data, config.store.freeBytesMin, config.join.role === 'witness' ? 'witness' : 'full');
+  await requireMeshAddress(config);
+
+  // The store key and the seeds may need variables, but no variable may set a key or a token.
+  const variables = Object.entries(process.env).filter(([name]) => !name.startsWith(variablePrefix));
+  const env: Environment = { ...Object.fromEntries(variables), [joinSecretVariable]: secret };
+  const { joinAtFirstStart } = await import('../cluster/admin/cli/first-start.ts');
+  await joinAtFirstStart({
+    application: 'library',
+    configSchema,
+    sources: { ...sources, env },
+    version,
+    features: async () => features,
+    clock,
+    random,
+    tell: (text) => log.warn({}, text),
+  });
 }
 
 async function checkMember({ data, mesh }: LibraryConfig, token: string): Promise<void> {

@@ -1,16 +1,18 @@
 /** Checks the options of `startNode`, and turns them into a configuration and a logger. It writes nothing. */
+import { networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
 import { inspect } from 'node:util';
 import { meshAddress } from '../cluster/mesh/advertised-address.ts';
 import { OperationError, refused } from '../runtime/base/errors.ts';
 import { safeText } from '../runtime/base/safe-text.ts';
 import { nearest } from '../runtime/base/suggest.ts';
-import { parseHostPort } from '../runtime/config/host-ports.ts';
-import type { ConfigSources } from '../runtime/config/load.ts';
+import { formatHostPort, parseHostPort } from '../runtime/config/host-ports.ts';
+import { secretCharactersMin } from '../runtime/config/join-variables.ts';
+import { type ConfigSources, thisMachine } from '../runtime/config/load.ts';
 import type { LogFields, Logger, LogLine } from '../runtime/observe/logger.ts';
 import { holdsNode, readDataHeader, requireApplication } from '../runtime/store/data-directory.ts';
 import { configSchema, type LibraryConfig } from './config.ts';
-import type { LogEntry, NodeOptions } from './node-types.ts';
+import type { JoinOptions, LogEntry, NodeOptions } from './node-types.ts';
 
 export const badNodeOption = (problem: string, fix: string): OperationError =>
   refused('badNodeOption', { problem: `startNode: ${problem}.`, fix: `${fix}.` });
@@ -38,6 +40,7 @@ const rules: Readonly<Record<keyof NodeOptions, OptionRule>> = {
   listen: { form: "an address such as '10.0.0.1:2580'", isValid: isText, key: 'mesh.listen' },
   seeds: { form: "an array of addresses such as ['10.0.0.1:2580']", isValid: Array.isArray, key: 'mesh.seeds' },
   token: { form: 'the string that "ringpost token create" prints', isValid: isText },
+  join: { form: "an object such as { peers: ['10.0.0.1:2580', '10.0.0.2:2580'], secret }", isValid: isRecord },
   clients: { form: "an object such as { listen: '10.0.0.1:2590', tokens: [token] }", isValid: isRecord },
   nodeId: { form: "a name such as 'n2'", isValid: isText, key: 'node.id' },
   config: { form: "an object such as { 'node.zone': 'a' }", isValid: isRecord },
@@ -61,8 +64,11 @@ export function checkOptions(options: NodeOptions): void {
     if (value === undefined ? isRequired : !isValid(value))
       throw badNodeOption(`the option ${name} is ${value === undefined ? 'missing' : 'invalid'}`, `pass ${form}`);
   }
+  if (options.join !== undefined) checkJoin(options.join, options);
   for (const [key, value] of Object.entries(options.config ?? {})) {
-    const name = optionNames.find((each) => rules[each].key === key);
+    const name = /^join\.(?:peers|self|secret)$/.test(key)
+      ? 'join'
+      : optionNames.find((each) => rules[each].key === key);
     if (name !== undefined) throw badNodeOption(`config cannot set ${key}`, `use the option ${name}`);
     if (isRecord(value))
       throw badNodeOption(`config.${key} is an object`, "write each key in full, as in { 'node.zone': 'a' }");
@@ -75,6 +81,41 @@ export function checkOptions(options: NodeOptions): void {
       throw badNodeOption(`${key} applies only to "ringpost start"`, 'remove the key');
     if (value !== undefined) requireKnownKey(key);
   }
+}
+
+function checkJoin({ peers, secret, self, ...others }: JoinOptions, { token = '' }: NodeOptions): void {
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) throw badNodeOption(`unknown option join.${unknown}`, 'use peers, secret and self');
+  if (!Array.isArray(peers) || peers.length === 0 || !peers.every((peer) => isText(peer) && parseHostPort(peer)))
+    throw badNodeOption(
+      `join.peers is ${inspect(peers)}`,
+      "pass the addresses of all nodes, such as ['10.0.0.1:2580', '10.0.0.2:2580', '10.0.0.3:2580']",
+    );
+  if (self !== undefined && !peers.includes(self))
+    throw badNodeOption(`join.self (${inspect(self)}) is not in join.peers`, `pass one of ${peers.join(', ')}`);
+  if (!isText(secret) || secret.trim().length < secretCharactersMin)
+    throw badNodeOption(
+      `join.secret is missing, or is not a string of at least ${secretCharactersMin} characters`,
+      'give all peers the same secret, such as the output of "openssl rand -hex 32"',
+    );
+  if (token !== '') throw badNodeOption('both join and token are set', 'remove token, which peers do not need');
+}
+
+/** Finds this node among its peers, so that all can have the same options. @throws {OperationError} `badNodeOption` */
+function ownEntryOf({ peers }: JoinOptions, { listen = '', config }: NodeOptions): string {
+  if (peers.includes(listen)) return listen;
+
+  const name = String(config?.['hostname'] ?? thisMachine().hostname).toLowerCase();
+  const addresses = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address));
+  const isOwn = (host: string): boolean =>
+    addresses.includes(host) || `${host}.`.startsWith(`${name}.`) || name.startsWith(`${host}.`);
+  const [own, ...more] = peers.map((peer) => parseHostPort(peer)!).filter(({ host }) => isOwn(host.toLowerCase()));
+  if (own !== undefined && more.length === 0) return formatHostPort(own);
+
+  throw badNodeOption(
+    `${own === undefined ? 'no' : 'more than one'} entry of join.peers has the name (${name}) or an address of this machine`,
+    `set join.self to the entry of this node, which is one of ${peers.join(', ')}`,
+  );
 }
 
 /** The loader's own fix names "ringpost config describe", which lists the keys of the mail server. */
@@ -115,12 +156,19 @@ export function configSourcesOf(options: NodeOptions): ConfigSources {
   for (const name of optionNames) set(rules[name].key, options[name], name);
   // The application may change its working directory.
   set('data', resolve(options.data), 'data');
-  const sources = { values, defaults: { 'mesh.listen': 'off' } };
+  const { join } = options;
+  set('join.peers', join?.peers, 'join');
+  set('join.self', join && (join.self ?? ownEntryOf(join, options)), 'join');
+  // In a group, the default follows from `join.self`.
+  const sources = { values, defaults: join === undefined ? { 'mesh.listen': 'off' } : {} };
   const { config } = configSchema.load(sources);
   if (config.store.keyFile !== '') set('store.keyFile', resolve(config.store.keyFile), 'config');
   if (config.mesh.listen.some(({ port }) => port === 0))
     throw badNodeOption('listen has the port 0, but other nodes must know the port', 'choose a fixed port');
   requireApplication(config.data, 'library');
+  // A group may have given the node another name than `nodeId`. `asGroupMember` reads it.
+  if (join !== undefined) return sources;
+
   const storedId = holdsNode(config.data) ? readDataHeader(config.data).nodeId : undefined;
   if (storedId !== undefined && options.nodeId !== undefined && config.node.id !== storedId)
     throw badNodeOption(

@@ -1,13 +1,16 @@
 /** One run of a library node, from its start to its stop. A restart within the process is a new run. */
+import type { GroupMember } from '../cluster/admin/peer-group/group-member.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { discoveryMetrics } from '../cluster/discovery/metrics.ts';
 import { clusterActor } from '../cluster/membership/metadata/cluster-actor.ts';
 import { type ComposedNode, composeNode } from '../cluster/node/compose-node.ts';
+import { groupPortsOf, replicasCondition } from '../cluster/node/group-ports.ts';
 import { clusterMetrics } from '../cluster/node/metrics.ts';
 import type { ActorKind } from '../runtime/actor/actor.ts';
 import { type Clock, stoppableClock } from '../runtime/base/clock.ts';
 import { systemRandom as random } from '../runtime/base/random.ts';
 import { sleep, waitAtMost } from '../runtime/base/waiting.ts';
+import { joinSecretVariable } from '../runtime/config/join-variables.ts';
 import { clockMetrics, clockService } from '../runtime/node/clock-status.ts';
 import { type RuntimeMetrics, runtimeMetrics } from '../runtime/node/metrics.ts';
 import type { Logger } from '../runtime/observe/logger.ts';
@@ -38,6 +41,8 @@ export interface NodePlan {
   /** True with `runEffects: false`, which marks the test of a restored backup. */
   readonly isTrial: boolean;
   readonly features: readonly string[];
+  /** Set in a fixed group of peers. */
+  readonly joinSecret: string | undefined;
   readonly serveClients: ServeClients | undefined;
   readonly log: Logger;
   /** Aborted when the node begins to refuse the calls of its application, including those of effects. */
@@ -97,6 +102,8 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     const { discoveryService } = await import('../cluster/node/node-discovery.ts');
     services.push(discoveryService({ ...plan, listeners: new Map(), clock, environment, node: () => composed.node }));
   }
+  const group = await openGroupMember(plan, clock, () => composed);
+  if (group !== undefined) services.push(group);
   let admin: Awaited<ReturnType<typeof serveAdmin>> | undefined;
   let list: ClusterAccess['list'];
   const composed: ComposedNode = composeNode({
@@ -106,6 +113,7 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     hintedKinds: [],
     isDefaultListen: false,
     isCutOffFromStart: true,
+    ...(group && { peerEndpoint: group.endpoint, conditions: [replicasCondition] }),
     log,
     clock,
     storeKey,
@@ -138,6 +146,7 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     await composed.node.start();
     const { cluster } = composed.member()!;
     await untilAccepted(cluster, clock, failed);
+    if (group?.isFormed === false) await untilFormed(composed, clock, failed);
     const { router, watches } = operations.accessTo(cluster);
     const access = { router, watches, list: list! };
     clients = await plan.serveClients?.({ ...access, membership: cluster.membership }, clock, log);
@@ -149,6 +158,27 @@ export async function startRun(plan: NodePlan): Promise<NodeRun> {
     await stop();
     throw cause;
   }
+}
+
+async function openGroupMember(
+  { config, joinSecret, log }: NodePlan,
+  clock: Clock,
+  composed: () => ComposedNode,
+): Promise<GroupMember | undefined> {
+  if (joinSecret === undefined) return undefined;
+
+  const { GroupMember } = await import('../cluster/admin/peer-group/group-member.ts');
+  const environment = { [joinSecretVariable]: joinSecret };
+  return await GroupMember.open({ config, environment, clock, random, log, ...groupPortsOf(composed) });
+}
+
+const forming = { checkMs: 50, msMax: 60_000 } as const;
+
+/** A new group refuses commands until its replicas exist, and a program expects that its first call works. */
+async function untilFormed({ node }: ComposedNode, clock: Clock, failed: AbortSignal): Promise<void> {
+  const endMs = clock.monotonicMs() + forming.msMax;
+  const isFormed = (): boolean => node.health.conditions.some(({ name, isMet }) => name === replicasCondition && isMet);
+  while (!isFormed() && clock.monotonicMs() < endMs) await sleep(clock, forming.checkMs, failed);
 }
 
 const acceptance = { checkMs: 5, msMax: 10_000 } as const;

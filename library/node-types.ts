@@ -8,10 +8,12 @@ export interface NodeOptions {
   readonly data: string;
   /** The address for other nodes, such as `10.0.0.1:2580` or `:2580`. Without it, no other node can connect. */
   readonly listen?: string | undefined;
-  /** Addresses of other nodes. A new node joins their cluster. A new node without seeds founds a cluster. */
+  /** Addresses of other nodes. A new node joins their cluster. A new node without seeds or `join` founds a cluster. */
   readonly seeds?: readonly string[] | undefined;
   /** The token from `ringpost token create`, with which a new node joins. Later starts do not need it. */
   readonly token?: string | undefined;
+  /** Forms one cluster with a fixed group of peers, without a token. A new node waits for them without a time limit. */
+  readonly join?: JoinOptions | undefined;
   /** Accepts calls from `ringpost/client`. Without it, the node has no listener for clients. */
   readonly clients?: ClientListenerOptions | undefined;
   /** The permanent name of the node. Default: `n1` for the first node, and the host name with the port for the others. */
@@ -24,6 +26,15 @@ export interface NodeOptions {
   readonly log?: ((entry: LogEntry) => void) | undefined;
   /** Called when a fatal error has stopped the node. Without it, the rejection of `closed` ends the process unless it is handled. */
   readonly onFatal?: ((error: Error & { readonly code: string }) => void) | undefined;
+}
+
+export interface JoinOptions {
+  /** The addresses of all nodes, such as `app1.internal:2580`, in the same order on every node. */
+  readonly peers: readonly string[];
+  /** A random secret of at least 32 characters, which is the same on every node. */
+  readonly secret: string;
+  /** The entry of this node in `peers`. Default: the entry that equals `listen`, or else has the name or an address of this machine. */
+  readonly self?: string | undefined;
 }
 
 export interface ClientListenerOptions {

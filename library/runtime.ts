@@ -34,6 +34,7 @@ export type {
   ActorNode,
   ClientListenerOptions,
   LimitedToken,
+  JoinOptions,
   LogEntry,
   NodeOptions,
   Readiness,

@@ -8,6 +8,7 @@
  * Guarantees: the process belongs to the application. No signal handler, listener or flag is set, and nothing calls `exit`.
  */
 import { readFileSync } from 'node:fs';
+import { asGroupMember } from '../cluster/admin/peer-group/member-config.ts';
 import { featuresOfProgram, kindFeatures } from '../cluster/membership/metadata/features.ts';
 import { systemClock } from '../runtime/base/clock.ts';
 import { systemRandom } from '../runtime/base/random.ts';
@@ -53,15 +54,21 @@ export async function startNode(options: NodeOptions): Promise<ActorNode> {
       const { listenForMetrics } = await import('./operations/metrics.ts');
       metricsListener = await listenForMetrics({ config, clock: systemClock, log, readiness: () => readiness.read() });
     }
-    const probes = { readiness, metricsListener };
-    const plan = { config, version, kinds, effectKinds, isTrial, features, serveClients, log, closing, ...probes };
+    const shared = { readiness, metricsListener, joinSecret: options.join?.secret };
+    const plan = { config, version, kinds, effectKinds, isTrial, features, serveClients, log, closing, ...shared };
     await joinIfNew(plan, sources, options.token?.trim() ?? '');
-    const own = holdsRehearsal(config.data) ? isolated(plan) : plan;
+    const member = options.join === undefined ? plan : inGroup(plan, options);
+    const own = holdsRehearsal(config.data) ? isolated(member) : member;
     return handleOf(own, await startRun(own), options);
   } catch (error) {
     await metricsListener?.close();
     throw actorErrorOf(error);
   }
+}
+
+function inGroup(plan: NodePlan, { log }: NodeOptions): NodePlan {
+  const config = asGroupMember(plan.config);
+  return { ...plan, config, log: loggerOf({ node: config.node.id }, log) };
 }
 
 /** The options may be those of the original, so a node of a test cluster ignores all that lead to another system. */
@@ -74,7 +81,7 @@ function isolated(plan: NodePlan): NodePlan {
     telemetry: { ...telemetry, otlp: { ...telemetry.otlp, endpoint: '' } },
   };
   plan.log.warn({}, 'this is a test cluster, so it runs no effects, makes no backups and uses no service registry');
-  return { ...plan, config, effectKinds: [], isTrial: true };
+  return { ...plan, config, effectKinds: [], isTrial: true, joinSecret: undefined };
 }
 
 function handleOf(plan: NodePlan, run: NodeRun, { kinds, onFatal }: NodeOptions): ActorNode {

@@ -1,4 +1,5 @@
 /** Operating errors of replication. */
+import { isStandalone } from '../../runtime/base/embedding.ts';
 import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 
 const restore = 'check the disk, then restore a backup into an empty directory with "ringpost restore".';
@@ -41,7 +42,9 @@ export const secondRegionMissing = (): OperationError =>
 export const groupForming = (): OperationError =>
   tryLater('groupForming', {
     problem: 'The cluster accepts changes only when the nodes in join.peers have joined and hold their replicas.',
-    fix: 'start the other peers, or try again later; "ringpost health" shows what is missing.',
+    fix: isStandalone()
+      ? 'start the other peers, or try again later; "ringpost health" shows what is missing.'
+      : 'start the other peers, or try again later; readinessOf(node) shows what is missing.',
   });
 
 /** The command is committed, so this is no refusal. */

@@ -43,11 +43,11 @@ const overdueCheckMs = 1_000;
 const lost: Confirmation = { ok: false, error: notLeader().data };
 const unconfirmed: Confirmation = { ok: false, error: secondRegionUnconfirmed().data };
 const missing = secondRegionMissing().data;
-const forming = groupForming().data;
 
 export class RegionGate implements DurabilityGate {
   /** Above 1 while a fixed group of peers forms. A shard with fewer voters then refuses changes. */
   votersMin = 1;
+  #forming: ErrorData | undefined;
   readonly #o: RegionGateOptions;
   #rule: DurabilityRule = { level: 'majority' };
   /** In log order. */
@@ -87,7 +87,7 @@ export class RegionGate implements DurabilityGate {
     const group = groups[shard]!;
     // The last shard holds the cluster map, through which the other nodes join.
     const isForming = shard < groups.length - 1 && group.raft.configuration.voters.length < this.votersMin;
-    if (isForming && group.raft.role === 'leader') return forming;
+    if (isForming && group.raft.role === 'leader') return (this.#forming ??= groupForming().data);
     return this.#isClosed(group) ? missing : null;
   }
 

@@ -5,6 +5,8 @@ export const joinTokenVariable = 'RINGPOST_JOIN_TOKEN';
 export const joinTokenFileVariable = 'RINGPOST_JOIN_TOKEN_FILE';
 export const joinSecretVariable = 'RINGPOST_JOIN_SECRET';
 export const joinSecretFileVariable = 'RINGPOST_JOIN_SECRET_FILE';
+/** Any listener that a node calls learns an HMAC of the join secret, against which it can test guesses. */
+export const secretCharactersMin = 32;
 export const joinTokenVariables: readonly string[] = [joinTokenVariable, joinTokenFileVariable];
 export const joinVariables: readonly string[] = [...joinTokenVariables, joinSecretVariable, joinSecretFileVariable];
 

@@ -8,6 +8,8 @@ import { test, type TestContext } from 'node:test';
 import { joinThroughSeeds } from '../../cluster/admin/cli/join-through-seeds.ts';
 import { memberOrder } from '../../cluster/admin/endpoints.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { configSchema } from '../../library/config.ts';
+import { configSourcesOf } from '../../library/node-options.ts';
 import { defineActor, type NodeOptions, readinessOf, startNode } from '../../library/runtime.ts';
 import { adminSocketPath } from '../../runtime/admin/admin-socket.ts';
 import { stoppableClock } from '../../runtime/base/clock.ts';
@@ -30,6 +32,7 @@ async function start(t: TestContext, options: Omit<NodeOptions, 'kinds'>) {
 void test('bad options are refused before the directory is created', async (t) => {
   const data = join(tempDir(t), 'data');
   const [listen, seed] = [`127.0.0.1:${await steadyPort()}`, `127.0.0.1:${await steadyPort()}`];
+  const group = { peers: [listen, seed], secret: 's'.repeat(32) };
   const cases: readonly (readonly [options: object, code: string, message: RegExp])[] = [
     [{ seed }, 'badNodeOption', /unknown option seed.*use seeds/],
     [{ data: undefined }, 'badNodeOption', /data is missing/],
@@ -44,6 +47,17 @@ void test('bad options are refused before the directory is created', async (t) =
     [{ listen, seeds: [seed] }, 'badNodeOption', /without token/],
     [{ token: 'x' }, 'badNodeOption', /without listen and seeds/],
     [{ listen, seeds: [seed], token: 'x' }, 'badToken', /token/],
+    [{ join: { ...group, peers: [] } }, 'badNodeOption', /join\.peers is \[]/],
+    [{ join: { ...group, peers: ['app1'] } }, 'badNodeOption', /join\.peers is .*app1/],
+    [{ join: { ...group, peers: [listen, listen], self: listen } }, 'badConfigValue', /twice/],
+    [{ join: { ...group, secret: undefined } }, 'badNodeOption', /join\.secret is missing/],
+    [{ join: { ...group, secret: 'short' } }, 'badNodeOption', /32 characters/],
+    [{ join: { ...group, self: 'app1:2580' } }, 'badNodeOption', /not in join\.peers/],
+    [{ join: { ...group, token: 'x' } }, 'badNodeOption', /unknown option join\.token/],
+    [{ join: group, token: 'x' }, 'badNodeOption', /both join and token/],
+    [{ join: group }, 'badNodeOption', /more than one entry.*set join\.self/],
+    [{ join: { ...group, peers: ['app1.invalid:2580'] } }, 'badNodeOption', /no entry.*set join\.self/],
+    [{ config: { 'join.peers': [listen] } }, 'badNodeOption', /use the option join/],
     [{ config: { 'join.role': 'witness' } }, 'badNodeOption', /cannot join/],
     [{ config: { 'node.zones': 'a' } }, 'unknownConfigKey', /node\.zone\?/],
     [{ config: { 'copies.count': 5 } }, 'unknownConfigKey', /ringpost set copies\.count/],
@@ -59,6 +73,21 @@ void test('bad options are refused before the directory is created', async (t) =
     assert.equal(existsSync(data), false, String(message));
   }
   await assert.rejects(startNode(undefined as never), { code: 'badNodeOption' });
+});
+
+void test('a peer finds its own entry by the name or an address of its machine', (t) => {
+  const data = tempDir(t);
+  const peers = ['app1.example.org:2581', 'app10.example.org:2582', 'app2:2583'];
+  const placeOf = (hostname: string, more: readonly string[] = []): unknown[] => {
+    const group = { peers: [...peers, ...more], secret: 's'.repeat(32) };
+    const { config } = configSchema.load(configSourcesOf({ kinds: [], data, join: group, config: { hostname } }));
+    return [config.node.id, config.mesh.advertise, config.mesh.listen[0]?.port];
+  };
+
+  assert.deepEqual(placeOf('app1'), ['app1', 'app1.example.org:2581', 2581]);
+  assert.deepEqual(placeOf('app10.example.org'), ['app10', 'app10.example.org:2582', 2582]);
+  assert.deepEqual(placeOf('app2.example.org'), ['app2', 'app2:2583', 2583]);
+  assert.deepEqual(placeOf('other', ['127.0.0.1:2584']), ['n4', '127.0.0.1:2584', 2584]);
 });
 
 void test('close finishes the accepted calls, and the next start has the name and the rows', async (t) => {

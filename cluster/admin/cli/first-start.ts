@@ -32,7 +32,8 @@ import { joinSeedsMissing, joinTokenNeeded, joinTokenUnusable, joinUnfinished } 
 import type { JoinOrder } from './forming.ts';
 import type { GroupConfig } from '../peer-group/config.ts';
 
-export interface FirstStart extends Pick<JoinOrder, 'sources' | 'version' | 'clock' | 'random' | 'joinDefaults'> {
+export interface FirstStart
+  extends Pick<JoinOrder, 'application' | 'sources' | 'version' | 'clock' | 'random' | 'joinDefaults'> {
   readonly configSchema: ConfigSchema<GroupConfig>;
   readonly features: () => Promise<readonly string[]>;
   /** Reports progress to the operator. */

@@ -157,7 +157,7 @@ export class EmptyNode {
     const { ticket } = offer;
     if (ticket === undefined) return `${address}: it sent no token.`;
     // The name overrides every source, because the configuration is the same before and after a replacement.
-    const values = new Map([['node.id', { value: ticket.name, source: 'join.peers' }]]);
+    const values = new Map(this.#order.sources.values).set('node.id', { value: ticket.name, source: 'join.peers' });
     const order = { ...this.#order, address, token: ticket.token, sources: { ...this.#order.sources, values } };
     await planJoining(order);
     const vacated = await call('vacate');

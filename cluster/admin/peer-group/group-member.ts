@@ -51,9 +51,10 @@ const nameCharactersMax = 32;
 
 export class GroupMember implements Service {
   readonly endpoint: Join;
+  /** True if this node had its replicas in an earlier run. */
+  readonly isFormed: boolean;
   readonly #o: GroupMemberOptions;
   readonly #run: string;
-  readonly #isFormed: boolean;
   #clusterId = '';
   #core: CoreApi | undefined;
   #cancel = (): void => undefined;
@@ -61,7 +62,7 @@ export class GroupMember implements Service {
 
   private constructor(options: GroupMemberOptions, isFormed: boolean) {
     this.#o = options;
-    this.#isFormed = isFormed;
+    this.isFormed = isFormed;
     this.#run = randomText(options.random, 26);
     this.endpoint = peerEndpoint(options.environment, (request) => this.#answer(request));
   }
@@ -78,14 +79,14 @@ export class GroupMember implements Service {
 
   attach({ directory }: Parameters<NonNullable<Service['attach']>>[0]): void {
     this.#clusterId = directory.header.clusterId;
-    if (this.#isFormed) return this.#o.holdReadiness('this node has not reached a quorum since its start');
+    if (this.isFormed) return this.#o.holdReadiness('this node has not reached a quorum since its start');
     this.#o.requireVoters(votersWanted(this.#o.config.join.peers));
     this.#o.holdReadiness('this node has not checked its replicas yet');
   }
 
   start(core: CoreApi): void {
     this.#core = core;
-    if (this.#isFormed) this.#awaitQuorum();
+    if (this.isFormed) this.#awaitQuorum();
     else void this.#check(core);
   }
 

@@ -10,7 +10,11 @@ import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { type ErrorData, errorData, OperationError } from '../../../runtime/base/errors.ts';
 import { decodeTextFile } from '../../../runtime/base/text-file.ts';
-import { joinSecretFileVariable, joinSecretVariable } from '../../../runtime/config/join-variables.ts';
+import {
+  joinSecretFileVariable,
+  joinSecretVariable,
+  secretCharactersMin,
+} from '../../../runtime/config/join-variables.ts';
 import type { Environment } from '../../../runtime/config/schema.ts';
 import { callStranger } from '../../identity/join-call.ts';
 import { decodeRefusal } from '../../identity/join-protocol.ts';
@@ -45,8 +49,6 @@ export interface PeerAnswer extends PeerState {
 /** `unproven`: a Ringpost node answered, but not as a peer with this secret. `silent`: no node answered. */
 export type Heard = PeerAnswer | { readonly state: 'unproven' | 'silent'; readonly why: string };
 
-/** Any listener that a node calls learns an HMAC, against which it can test guesses. */
-const secretCharactersMin = 32;
 const peersMax = 64;
 
 /** Called at each use, so that a changed file needs no restart. @throws {OperationError} `joinSecretUnusable` */
