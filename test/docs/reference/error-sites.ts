@@ -20,17 +20,20 @@ const transientByConstructor = new Map<string, boolean | null>([
   ['refusal', null],
 ]);
 
-export function errorSites(repository: Repository): ErrorSite[] {
+/** @param options `isEmbedded` selects the wording of a library node, where a message depends on `isStandalone()` */
+export function errorSites(repository: Repository, { isEmbedded = false }: { isEmbedded?: boolean } = {}): ErrorSite[] {
   return productFiles(repository).flatMap((file) => {
-    const reader = new MessageReader(file);
+    const reader = new MessageReader(file, isEmbedded);
     return nodesOf(file).flatMap((node) => reader.sitesAt(node));
   });
 }
 
 class MessageReader {
   readonly #nodes: readonly Node[];
+  readonly #isEmbedded: boolean;
 
-  constructor(file: SourceFile) {
+  constructor(file: SourceFile, isEmbedded: boolean) {
+    this.#isEmbedded = isEmbedded;
     this.#nodes = nodesOf(file);
   }
 
@@ -81,6 +84,11 @@ class MessageReader {
   /** Returns the text that a constant was initialised with, if one of that name is in scope. */
   #resolve(node: Node): Node {
     if (node.type === 'ParenthesizedExpression') return this.#resolve(node.expression);
+    if (node.type === 'ConditionalExpression' && this.#isEmbedded) {
+      const { test, consequent, alternate } = node;
+      if (asksStandalone(test)) return this.#resolve(alternate);
+      if (test.type === 'UnaryExpression' && asksStandalone(test.argument)) return this.#resolve(consequent);
+    }
     if (node.type !== 'Identifier') return node;
     const scopes = this.#nodes.filter(({ start, end }) => start <= node.start && node.end <= end).reverse();
     const isNamed = (each: Node): boolean => each.type === 'Identifier' && each.name === node.name;
@@ -91,7 +99,7 @@ class MessageReader {
         .map((statement) => (statement.type === 'ExportNamedDeclaration' ? statement.declaration : statement))
         .flatMap((each) => (each?.type === 'VariableDeclaration' && each.kind === 'const' ? each.declarations : []));
       const value = constants.find(({ id }) => isNamed(id))?.init;
-      if (value) return isText(value) ? value : node;
+      if (value) return isText(value) ? this.#resolve(value) : node;
     }
     return node;
   }
@@ -127,6 +135,9 @@ function explainedBy(property: Node): Node | undefined {
   const { callee, arguments: given } = property.argument;
   return callee.type === 'Identifier' && callee.name === 'explained' ? given[0] : undefined;
 }
+
+const asksStandalone = (node: Node): boolean =>
+  node.type === 'CallExpression' && node.callee.type === 'Identifier' && node.callee.name === 'isStandalone';
 
 const stringOf = (node: Node): string => (node.type === 'Literal' && typeof node.value === 'string' ? node.value : '');
 

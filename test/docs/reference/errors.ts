@@ -11,16 +11,17 @@ After a transient error the same request may succeed later; SMTP answers with 4x
 something must change first. Codes marked "mesh" give the reason why a connection or a request between nodes was rejected, and appear
 in the log and in \`ringpost cluster status\`.
 
-A code has one row for each of its messages. Words in angle brackets stand for values.`;
+A code has one row for each of its messages. Words in angle brackets stand for values. Programs on the actor runtime have
+[a list of their own](runtime-errors.md).`;
 
 export function errorsPage(repository: Repository): string {
-  const rows = new Map(
-    errorSites(repository)
-      .map(rowOf)
-      .map((row) => [row.join('\0'), row]),
-  );
+  return page('Errors', [introduction, errorTable(errorSites(repository))]);
+}
+
+export function errorTable(sites: readonly ErrorSite[]): string {
+  const rows = new Map(sites.map(rowOf).map((row) => [row.join('\0'), row]));
   const sorted = [...rows].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row);
-  return page('Errors', [introduction, table(['code', 'transient', 'message', 'fix'], sorted)]);
+  return table(['code', 'transient', 'message', 'fix'], sorted);
 }
 
 /** Describes the codes whose message is put together entirely at run time. */

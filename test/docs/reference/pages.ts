@@ -4,6 +4,7 @@ import { cliPage } from './cli.ts';
 import { errorsPage } from './errors.ts';
 import { metricsPage } from './metrics.ts';
 import { configurationPage, settingsPage } from './options.ts';
+import { runtimeErrorsPage } from './runtime-errors.ts';
 import { namesNoAccount } from '../../../app/feature.ts';
 import { featureList } from '../../../app/features.ts';
 import { groupTitles, type Holding, type Step } from '../../../actors/people/life-cycle/holding.ts';
@@ -17,6 +18,7 @@ export async function referencePages(repository: Repository): Promise<SourceFile
     { path: 'docs/reference/configuration.md', text: configurationPage() },
     { path: 'docs/reference/settings.md', text: settingsPage() },
     { path: 'docs/reference/errors.md', text: errorsPage(repository) },
+    { path: 'docs/reference/runtime-errors.md', text: runtimeErrorsPage(repository) },
     { path: 'docs/reference/metrics.md', text: metricsPage() },
     { path: 'docs/reference/row-keys.md', text: rowKeysPage() },
     { path: 'docs/reference/holdings.md', text: await holdingsPage() },

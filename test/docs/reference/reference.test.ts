@@ -5,6 +5,7 @@ import { readListedNames } from '../../compatibility/surface/names.ts';
 import { readRepository } from '../../tidy/repository.ts';
 import { errorSites } from './error-sites.ts';
 import { referencePages } from './pages.ts';
+import { runtimeErrorsPage, serverCodes } from './runtime-errors.ts';
 
 const repository = readRepository();
 const generated = await referencePages(repository);
@@ -37,6 +38,38 @@ void test('reference: every public command, key, setting, error code and metric 
       [],
     );
   }
+});
+
+void test('reference: the errors of the runtime say nothing about mail', () => {
+  const pageAt = (name: string): string => generated.find(({ path }) => path === `docs/reference/${name}.md`)!.text;
+  const aboutMail = /\b(?:e?mail\w*|smtp|imap|message bod\w+|accounts?|recipients?)\b/i;
+  const lines = pageAt('runtime-errors').split('\n');
+  assert.deepEqual(
+    lines.filter((line) => aboutMail.test(line)),
+    [],
+    'Fix: reword the error, or add it to serverCodes in runtime-errors.ts if only the server raises it.',
+  );
+  assert.deepEqual(
+    serverCodes.filter((code) => !pageAt('errors').includes(`\`${code}\``)),
+    [],
+  );
+});
+
+void test('reference: the errors of the runtime are those of library/ and of what it imports', () => {
+  const fix = `isStandalone() ? 'use the command.' : 'use the option.'`;
+  const text = runtimeErrorsPage({
+    files: [
+      { path: 'library/workflows/codes.ts', text: `import '../../cluster/used.ts'; refused('own', 'Own.');` },
+      { path: 'cluster/used.ts', text: `refused('used', { problem: 'Used.', fix: ${fix} });` },
+      { path: 'cluster/unused.ts', text: `refused('unused', 'Unused.');` },
+    ],
+  });
+  assert.deepEqual(text.match(/^(?:## |\| `).*/gm), [
+    '## Workflows',
+    '| `own` | no | Own. |  |',
+    '## Commands and the cluster',
+    '| `used` | no | Used. | use the option. |',
+  ]);
 });
 
 void test('reference: messages are read through constants, and run-time values become placeholders', () => {
