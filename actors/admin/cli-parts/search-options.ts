@@ -4,7 +4,7 @@ import type { Cli, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
-import { parseTimeOption } from './time-option.ts';
+import { parseTimeOption } from '../../../runtime/cli/time-option.ts';
 import type { MissingNode } from '../mail-flow/logs/cluster-search.ts';
 
 export const periodOptions: readonly OptionSpec[] = [

@@ -7,7 +7,7 @@
 import type { OperationError } from '../../../runtime/base/errors.ts';
 import { nearest } from '../../../runtime/base/suggest.ts';
 import { type BadLine, truthOf } from '../csv-rows.ts';
-import { parseCsvTime } from './csv-time.ts';
+import { parseCsvTime } from '../../../runtime/base/csv-time.ts';
 import type { Grid } from './layout.ts';
 import type { ColumnChoices } from './shapes.ts';
 import { anyOf, descriptiveHeaders, isMarked, spellingOf, stateHeaders, truthValues } from './words.ts';

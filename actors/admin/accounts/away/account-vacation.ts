@@ -9,7 +9,7 @@ import { formatPlural, formatTime, safeText } from '../../../../runtime/cli/unit
 import type { VacationNotice } from '../../../user-data/mailbox/protocol.ts';
 import { adminRow } from '../../endpoints/admin-context.ts';
 import { storeOf } from '../../../people/sieve/script-store.ts';
-import { timeOption } from '../../cli-parts/time-option.ts';
+import { timeOption } from '../../../../runtime/cli/time-option.ts';
 import { textCharactersMax, vacationNotice } from '../../../people/life-cycle/vacation-notice.ts';
 
 const dayMs = 86_400_000;

@@ -4,7 +4,7 @@ import type { CliRow } from '../../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { formatTime, safeText } from '../../../../runtime/cli/units.ts';
-import { timeOption } from '../../cli-parts/time-option.ts';
+import { timeOption } from '../../../../runtime/cli/time-option.ts';
 import { accountAway, type AwayState } from './away-admin.ts';
 
 const args = [{ name: '<address>', summary: 'e.g. ann@example.org' }];

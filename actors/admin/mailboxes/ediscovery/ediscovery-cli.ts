@@ -11,7 +11,7 @@ import { formatPlural, formatTime, safeText } from '../../../../runtime/cli/unit
 import { type AddressOwner, describeOwner } from '../../../operations/calls/address-owners.ts';
 import { cut, queryOf } from '../mailbox/mailbox-cli.ts';
 import { decodeFrames } from '../../../mail/message-frames.ts';
-import { parseTimeOption } from '../../cli-parts/time-option.ts';
+import { parseTimeOption } from '../../../../runtime/cli/time-option.ts';
 import { ediscoveryExport, ediscoverySearch, type ExportHead } from './ediscovery-admin.ts';
 import { ExportDirectory } from '../../../operations/ediscovery/export-directory.ts';
 import {

@@ -10,7 +10,7 @@ import { formatCount, formatPlural, formatTime, safeText } from '../../../../run
 import { listLimits, type ListName, type NewEntry } from '../../../inbound/sender-lists/protocol.ts';
 import { csvLine } from '../../../mail/table/csv-cells.ts';
 import { columnFlags, columnOptionsOf, readImportedLines } from '../../cli-parts/imported-text.ts';
-import { parseCsvTime } from '../../../mail/table/csv-time.ts';
+import { parseCsvTime } from '../../../../runtime/base/csv-time.ts';
 import { type EntryPage, type ListedEntry, listRows } from './list-admin.ts';
 import type { Owner } from '../../../people/sender-lists/list-stores.ts';
 

@@ -17,7 +17,7 @@ import {
   type LogicalLine,
   logicalLines,
 } from '../../../mail/table/postfix-table.ts';
-import { parseCsvTime } from '../../../mail/table/csv-time.ts';
+import { parseCsvTime } from '../../../../runtime/base/csv-time.ts';
 import { peopleOf, personOf } from '../../../mail/table/addresses.ts';
 import type { ColumnOptions, Meaning } from '../../../mail/table/columns.ts';
 import type { Lookahead } from '../../../mail/table/layout.ts';

@@ -9,7 +9,7 @@ import type { CollectionType } from '../../../user-data/collections/protocol.ts'
 import { byAccount } from '../../endpoints/access.ts';
 import { adminRow } from '../../endpoints/admin-context.ts';
 import { mailboxOf } from '../../../operations/calls/directory.ts';
-import { parseTimeOption } from '../../cli-parts/time-option.ts';
+import { parseTimeOption } from '../../../../runtime/cli/time-option.ts';
 import { addRecovered, describeRecovered, noneRecovered } from '../../../people/calendars/recovered.ts';
 
 export const collectionsUndelete = adminRow({

@@ -16,7 +16,7 @@ import { chosenBackupId, readBackup, timeOf } from '../../../../runtime/backup/c
 import { openServerTarget } from '../../store/backup/server-target.ts';
 import { noSuchAccount } from '../../../operations/calls/codes.ts';
 import { encodeFrameHead } from '../../../mail/message-frames.ts';
-import { parseTimeOption } from '../../cli-parts/time-option.ts';
+import { parseTimeOption } from '../../../../runtime/cli/time-option.ts';
 import { withArrivingMail } from '../../../people/recovery/arriving-mail.ts';
 import {
   type BackedUpAccount,

@@ -18,7 +18,7 @@ import {
   type RecoveryOutcome,
   undeleteBatchMax,
 } from '../../mailboxes/mailbox/retention-admin.ts';
-import { parseTimeOption } from '../../cli-parts/time-option.ts';
+import { parseTimeOption } from '../../../../runtime/cli/time-option.ts';
 import { missingOf, withoutOldDrafts } from './undelete-preview.ts';
 
 const sweepPollMs = 200;

@@ -6,7 +6,7 @@ import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../../runtime/cli/units.ts';
 import type { Removal } from '../../../user-data/mailbox/protocol.ts';
-import { parseTimeOption } from '../../cli-parts/time-option.ts';
+import { parseTimeOption } from '../../../../runtime/cli/time-option.ts';
 import { accountListRemoved, accountUndelete } from './undelete-admin.ts';
 import type { Undeleted } from '../../../people/recovery/undelete.ts';
 

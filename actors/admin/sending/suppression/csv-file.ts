@@ -28,7 +28,7 @@ import {
   primaryHeaders,
   spellingOf,
 } from '../../../mail/table/words.ts';
-import { parseCsvTime } from '../../../mail/table/csv-time.ts';
+import { parseCsvTime } from '../../../../runtime/base/csv-time.ts';
 
 export type ImportedEntry = Omit<NewSuppression, 'accountId'>;
 

@@ -5,7 +5,7 @@ import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatCount, formatPlural, formatTime } from '../../../../runtime/cli/units.ts';
 import { type SuppressionReason, suppressionReasons } from '../../../tracking/suppression/protocol.ts';
-import { parseTimeOption } from '../../cli-parts/time-option.ts';
+import { parseTimeOption } from '../../../../runtime/cli/time-option.ts';
 import { csvLine } from '../../../mail/table/csv-cells.ts';
 import { columnFlags } from '../../cli-parts/imported-text.ts';
 import {

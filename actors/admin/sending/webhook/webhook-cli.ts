@@ -6,7 +6,7 @@ import type { Input } from '../../../../runtime/cli/input.ts';
 import { formatCount, formatPlural, safeText } from '../../../../runtime/cli/units.ts';
 import { type EventType, eventTypes } from '../../../tracking/event-log/protocol.ts';
 import { webhookFormats } from '../../../tracking/webhooks/protocol.ts';
-import { parseTimeOption } from '../../cli-parts/time-option.ts';
+import { parseTimeOption } from '../../../../runtime/cli/time-option.ts';
 import {
   overlapMsMax,
   webhookAdd,

@@ -5,7 +5,7 @@ import { fallback, OperationError, refused } from '../../../../runtime/base/erro
 import type { AdminClient } from '../../../../runtime/cli/admin-client.ts';
 import { nodeWentAway } from '../../../../runtime/cli/codes.ts';
 import { decodeFrames } from '../../../mail/message-frames.ts';
-import { parseTimeOption } from '../../cli-parts/time-option.ts';
+import { parseTimeOption } from '../../../../runtime/cli/time-option.ts';
 import { mailApplication } from './mail-application.ts';
 import { targetServer } from './server-target.ts';
 import { type BodyHead, backupBodies, backupLocate, backupPlaces } from './source-admin.ts';

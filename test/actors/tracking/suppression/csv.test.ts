@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { csvRows } from '../../../../actors/mail/csv-rows.ts';
 import { csvLine, unprotected } from '../../../../actors/mail/table/csv-cells.ts';
 import { readSuppressions } from '../../../../actors/admin/sending/suppression/csv-file.ts';
-import { parseCsvTime } from '../../../../actors/mail/table/csv-time.ts';
+import { parseCsvTime } from '../../../../runtime/base/csv-time.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 
 function read(text: string): string[] {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { lastBackupBefore } from '../../../../../runtime/backup/commands/chosen-backup.ts';
-import { parseTimeOption } from '../../../../../actors/admin/cli-parts/time-option.ts';
+import { parseTimeOption } from '../../../../../runtime/cli/time-option.ts';
 import type { BackupSummary } from '../../../../../runtime/backup/repository/protocol.ts';
 
 const nowMs = Date.UTC(2026, 10, 15, 20);

@@ -1,9 +1,9 @@
 /** The options `--since`, `--until` and `--at`. */
-import { dayMs, parseDuration } from '../../../runtime/base/durations.ts';
-import { wrongUsage } from '../../../runtime/cli/codes.ts';
-import { formatTime, safeText } from '../../../runtime/cli/units.ts';
-import { parseCsvTime } from '../../mail/table/csv-time.ts';
-import type { Input } from '../../../runtime/cli/input.ts';
+import { dayMs, parseDuration } from '../base/durations.ts';
+import { wrongUsage } from './codes.ts';
+import { formatTime, safeText } from './units.ts';
+import { parseCsvTime } from '../base/csv-time.ts';
+import type { Input } from './input.ts';
 
 /**
  * Accepts a duration before now, or an unambiguous date or time. A time without an offset or a zone is UTC, as in all output.
