@@ -1,38 +1,12 @@
-/** The command table for the data directory of a library node. `library/admin.ts` lists the endpoints that these commands call. */
+/** The command table for the data directory of a library node. */
+import { commandLists } from '../library/command/command-lists.ts';
 import { markEmbedded } from '../runtime/base/embedding.ts';
 import { shellQuoted } from '../runtime/cli/advice.ts';
 import type { CliRow, ProgramFacts } from '../runtime/cli/cli-row.ts';
 import { notForLibrary } from '../runtime/cli/codes.ts';
 import { takesData } from '../runtime/cli/installed-node.ts';
+import { backupProgram } from './backup-program.ts';
 import { commandsFor, type CommandTable, tableOf } from './commands.ts';
-
-/** A command line loads these in order, until one has its command. */
-const commandLists: readonly (() => Promise<readonly CliRow[]>)[] = [
-  async () => [(await import('../runtime/admin/status.ts')).runtimeStatusCli],
-  async () => (await import('../cluster/admin/cli/cluster-rows.ts')).clusterRows,
-  async () => [(await import('../cluster/admin/cli/token-row.ts')).embeddedTokenRow],
-  async () => (await import('../runtime/admin/dead-letters.ts')).deadLettersCli,
-  async () => (await import('../library/operations/actor-commands.ts')).actorsCli,
-  async () => (await import('../cluster/admin/cli/member-rows.ts')).memberRows,
-  async () => (await import('../cluster/admin/cli/copies-rows.ts')).copiesRows,
-  async () => (await import('../cluster/admin/standby/standby-rows.ts')).standbyRows,
-  async () => [(await import('../cluster/admin/rebuild/rebuild-row.ts')).rebuildRow],
-  async () => [(await import('../cluster/admin/cli/promote-row.ts')).promoteRow()],
-  async () => {
-    const { forkRow } = await import('../cluster/admin/cli/fork-row.ts');
-    return [forkRow(async () => (await import('./fork-node.ts')).forker)];
-  },
-  async () => (await import('../runtime/admin/clock.ts')).clockCli(),
-  async () => (await import('../runtime/admin/store/store.ts')).storeCli,
-  async () => [(await import('../runtime/admin/store/verify.ts')).runtimeVerifyCli],
-  async () => [(await import('../runtime/admin/store/keygen.ts')).storeKeygenCli],
-  async () => {
-    const { backupCli } = await import('../runtime/backup/commands/backup-cli.ts');
-    const { libraryHelp } = await import('../runtime/backup/commands/library-help.ts');
-    const { backupProgram } = await import('./backup-program.ts');
-    return backupCli(backupProgram, libraryHelp);
-  },
-];
 
 /** Returns the commands that a command line needs. A command of the mail server that would use `data` is refused. */
 export async function libraryCommandsFor(
@@ -47,7 +21,7 @@ export async function libraryCommandsFor(
   const isAccountToken = first === 'token' && /^[^-].*@/.test(third);
   const rows: CliRow[] = [];
   for (const load of commandLists) {
-    rows.push(...(await load()));
+    rows.push(...(await load(backupProgram)));
     if (rows.some(isMeant) && !isAccountToken) return tableOf(rows);
   }
   const mailRow = /^\w/.test(first) ? (await commandsFor(words, facts)).rows.find(isMeant) : undefined;

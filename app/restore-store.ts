@@ -27,9 +27,3 @@ export async function restoreMailStore(restore: StoreRestore): Promise<RestoredS
   const words = { events: 'the message history', unknownNotice: ', which may have been a delivery,' };
   return await restoreStore(restore, { kinds, steps, words, logStart: restoredLogRows });
 }
-
-/** The same for a library cluster. The command does not have its kinds, so every row is copied unchanged. */
-export function restoreLibraryStore(restore: StoreRestore): Promise<RestoredStore> {
-  const words = { events: 'the events', unknownNotice: '' };
-  return restoreStore(restore, { kinds: new Map(), steps: new Map(), words, logStart: restoredLogRows });
-}

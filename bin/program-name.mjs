@@ -4,9 +4,10 @@ import { basename, delimiter, dirname, join } from 'node:path';
 
 /**
  * @param {string} started the file that was executed: `ringpost.mjs`, the shell wrapper of the packages, or a link to one of them
+ * @param {string} command the name of the command, which is also that of its package
  * @returns {string}
  */
-export function programName(started) {
+export function programName(started, command = 'ringpost') {
   const real = realPathOf(started) ?? started;
   const isThisProgram = (...parts) => realPathOf(join(...parts)) === real;
   const { npm_command: npmCommand, npm_config_local_prefix: project, npm_lifecycle_event: script } = process.env;
@@ -22,15 +23,15 @@ export function programName(started) {
       if (directory !== realPathOf(project)) return `npm --prefix ${quoted(project)} run -s ringpost --`;
       return script === 'start' ? 'npx ringpost' : 'npm run -s ringpost --';
     }
-    if (isNpmFolder(dirname(started)) && (isClone || isThisProgram(project, 'node_modules/.bin/ringpost')))
-      return 'npx ringpost';
+    if (isNpmFolder(dirname(started)) && (isClone || isThisProgram(project, 'node_modules/.bin', command)))
+      return `npx ${command}`;
   }
 
   // The user's shell does not have the folders that npm adds to the PATH.
   const folders = (process.env.PATH ?? '')
     .split(delimiter)
     .filter((folder) => folder !== '' && !(npmCommand && isNpmFolder(folder)));
-  for (const name of [basename(started), 'ringpost']) {
+  for (const name of [basename(started), command]) {
     const first = folders.find((folder) => realPathOf(join(folder, name)) !== null);
     if (first !== undefined && isThisProgram(first, name)) return quoted(name);
   }

@@ -8,12 +8,13 @@
  */
 import { spawn } from 'node:child_process';
 import module, { createRequire } from 'node:module';
-import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
+import { availableParallelism, constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cLibraryProblem } from './c-library.mjs';
 import { cacheDirectory, isPackaged } from './cache-directory.mjs';
 import { isSupportedNode, nodeMajorMin, nodeMinorMin } from './node-version.mjs';
+import { backupFlags, lowerPriority, tunedEnvironment } from './process-options.mjs';
 import { programName } from './program-name.mjs';
 
 /** V8 options for the commands that run a node. The defaults suit long-lived data, but a message is garbage within milliseconds. */
@@ -38,32 +39,6 @@ const v8Flags = [
   // The default of four GC and compiler threads competes with the node's own threads on a small machine.
   `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
 ];
-/** The backup commands stream buffers, and a large young generation would only keep dead ones longer. See also `v8Flags`. */
-const backupFlags = [
-  '--max-semi-space-size=2',
-  '--initial-heap-size=80',
-  '--heap-growing-percent=80',
-  '--external-memory-accounted-in-global-limit',
-  '--expose-gc',
-];
-/** They reuse the memory of their buffers, because a new mapping costs a fault for each page. */
-const backupMallocSettings = { MALLOC_MMAP_THRESHOLD_: '16777216', MALLOC_TRIM_THRESHOLD_: '33554432' };
-/** On a saturated machine, a backup still gets a third of the CPU time of a thread of the node. */
-const backupNiceness = 5;
-/** glibc allocator settings (mallopt(3)). A value that is already in the environment takes precedence. */
-const mallocSettings = {
-  // Each arena keeps the memory that it once used, and by default almost every thread gets its own.
-  MALLOC_ARENA_MAX: '2',
-  // The default grows to 64 MB. A much lower value releases pages that the next message has to fault in again.
-  MALLOC_TRIM_THRESHOLD_: '16777216',
-  // Large buffers get their own mapping, which is released as soon as they are freed.
-  MALLOC_MMAP_THRESHOLD_: '262144',
-};
-/**
- * libuv's default of four threads can be filled by host name lookups and password hashes, and then commits wait for a thread.
- * `runtime/threads/pool-permits.ts` divides the pool. A value that is already in the environment takes precedence.
- */
-const poolSettings = { UV_THREADPOOL_SIZE: '24' };
 const nodeCommands = ['start', 'quickstart'];
 /** These create or open a data directory, so they need the storage engine. */
 const storageCommands = [...nodeCommands, 'init', 'setup', 'join', 'drill'];
@@ -132,14 +107,6 @@ function endOnUnhandledSignals() {
   }
 }
 
-function lowerPriority() {
-  try {
-    setPriority(Math.max(getPriority(), backupNiceness));
-  } catch {
-    // A system call filter may forbid it.
-  }
-}
-
 /** Keeps compiled code for the next run: compiling takes most of the time of a short command. */
 function enableCompileCache() {
   const directory = process.env.NODE_COMPILE_CACHE ?? cacheDirectory();
@@ -164,8 +131,7 @@ function bundledNode() {
 }
 
 function environment() {
-  const ofCommand = isBackup ? backupMallocSettings : {};
-  return flags.length === 0 ? process.env : { ...mallocSettings, ...ofCommand, ...poolSettings, ...process.env };
+  return flags.length === 0 ? process.env : tunedEnvironment(isBackup);
 }
 
 function runOn(node) {

@@ -8,7 +8,7 @@ import type { LibraryConfig } from './config.ts';
 
 markEmbedded();
 
-/** A request loads these in order, until one has its endpoint. `app/library-commands.ts` lists the commands that call them. */
+/** A request loads these in order, until one has its endpoint. `command/command-lists.ts` lists the commands that call them. */
 const endpointTables: readonly ((config: LibraryConfig) => Promise<readonly AdminRow[]>)[] = [
   async () => (await import('../cluster/admin/endpoints.ts')).endpoints,
   async () => [(await import('../runtime/admin/status.ts')).runtimeStatus],

@@ -11,7 +11,7 @@ import { scrubConfig } from '../runtime/store/scrub/config.ts';
 import { watchdogConfig } from '../runtime/watchdog/config.ts';
 import { operationsConfig } from './operations/config.ts';
 
-const parts = [
+export const parts = [
   nodeConfig,
   memberConfig,
   dnsConfig,

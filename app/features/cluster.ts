@@ -63,7 +63,7 @@ export default {
       clusterWording,
     );
     const drill = drillRow(async (words) => (await import('../local-cluster/programs.ts')).runDrill(words));
-    const fork = forkRow(async () => (await import('../fork-node.ts')).forker);
+    const fork = forkRow(async () => await (await import('../backup-program.ts')).backupProgram.loadForker());
     return [...rows, fork, haproxyRow(clusterListeners), drill];
   },
   lifeCycle: 'The cluster map describes only nodes and shards.',

@@ -88,7 +88,11 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it exchanges the files of a data directory',
   },
-  { place: 'app/fork-node.ts', effects: ['files'], because: 'it builds a test cluster inside the data directory' },
+  {
+    place: 'cluster/node/fork-node.ts',
+    effects: ['files'],
+    because: 'it builds a test cluster inside the data directory',
+  },
   {
     place: 'runtime/backup/restore/directory.ts',
     effects: ['files'],
@@ -224,6 +228,7 @@ export const allowances: readonly Allowance[] = [
   },
   { place: 'library/start-node.ts', effects: ['files'], because: 'it reads the version out of package.json' },
   { place: 'library/operations/metrics.ts', effects: ['network'], because: 'it listens for Prometheus' },
+  { place: 'library/command/main.ts', effects: ['files'], because: 'it reads the version out of package.json' },
   { place: 'app/main.ts', effects: ['files'], because: 'it reads the version out of package.json' },
   {
     place: 'actors/mail/mail-files/',

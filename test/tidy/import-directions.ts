@@ -13,7 +13,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   cluster: ['runtime'],
   library: ['runtime', 'cluster'],
   app: ['runtime', 'actors', 'cluster', 'library'],
-  bin: ['runtime', 'app'],
+  bin: ['runtime', 'library', 'app'],
   web: [],
   languages: [],
   drill: ['runtime', 'actors', 'cluster'],

@@ -9,7 +9,7 @@ import { atOption, fromOptions, toOptions } from './target-options.ts';
 
 /** The parts that the composition root supplies. */
 export interface BackupProgram {
-  loadServer(): Promise<Server>;
+  readonly loadServer: () => Promise<Server>;
   loadRestorer(): Promise<NodeRestorer>;
   loadReader(): Promise<StoppedNodeReader>;
 }

@@ -1,5 +1,5 @@
 /** Counts and describes the backups of a library cluster, whose actors the commands do not know. */
-import { refused } from '../../base/errors.ts';
+import { type OperationError, refused } from '../../base/errors.ts';
 import { formatPlural } from '../../cli/units.ts';
 import type { BackupSummary } from '../repository/protocol.ts';
 import type { BackupApplication } from '../source.ts';
@@ -8,6 +8,12 @@ import type { Application, Server } from './server.ts';
 
 export const applicationFor = (name: BackupApplication, server: Server): Application =>
   name === 'library' ? libraryApplication : server.application;
+
+export const libraryRestoreIncomplete = (id: string): OperationError =>
+  refused('restoreIncomplete', {
+    problem: `Backup ${id} is damaged. Everything that is intact was restored, and the node can be started.`,
+    fix: 'if the actors must agree with each other, restore an older backup into another directory with --backup ID.',
+  });
 
 function contentsOf({ inventory }: BackupSummary): string {
   const count = (topic: string): number => inventory[topic]?.count ?? 0;
@@ -19,7 +25,7 @@ function contentsOf({ inventory }: BackupSummary): string {
   ].join(', ');
 }
 
-const libraryApplication: Application = {
+export const libraryApplication: Application = {
   dataNoun: 'rows',
   secrets: 'all rows',
   listedTopics: ['rows', 'timers'],

@@ -1,4 +1,5 @@
 /** Connects the general backup commands with the mail server. */
+import { libraryRestoreIncomplete } from '../../../../runtime/backup/commands/library-application.ts';
 import type { BodySource, Server } from '../../../../runtime/backup/commands/server.ts';
 import type { SourceBody } from '../../../../runtime/backup/source.ts';
 import { fallback, OperationError, refused } from '../../../../runtime/base/errors.ts';
@@ -11,12 +12,12 @@ import { targetServer } from './server-target.ts';
 import { type BodyHead, backupBodies, backupLocate, backupPlaces } from './source-admin.ts';
 
 const restoreIncomplete = (id: string, isMail: boolean): OperationError =>
-  refused('restoreIncomplete', {
-    problem: `Backup ${id} is damaged. Everything that is intact was restored, and the node can be started.`,
-    fix: isMail
-      ? 'to get the listed messages back from an older backup, run "ringpost mailbox restore ADDRESS --from TARGET --backup ID".'
-      : 'if the actors must agree with each other, restore an older backup into another directory with --backup ID.',
-  });
+  isMail
+    ? refused('restoreIncomplete', {
+        problem: `Backup ${id} is damaged. Everything that is intact was restored, and the node can be started.`,
+        fix: 'to get the listed messages back from an older backup, run "ringpost mailbox restore ADDRESS --from TARGET --backup ID".',
+      })
+    : libraryRestoreIncomplete(id);
 
 export const mailServer: Server = {
   ...targetServer,

@@ -1,23 +1,22 @@
 /** Opens the data directory of a stopped node as the source of a backup or a fork. It neither listens nor connects, and changes no log. */
-import type { StoppedNodeReader } from '../runtime/backup/commands/backup-salvage.ts';
-import { type Members, readMembership } from '../cluster/identity/identity-files.ts';
-import { replicasOfNewCluster } from '../cluster/node/member-state.ts';
-import { readOfflineState } from '../cluster/replication/recovery/offline-state.ts';
-import { repairedChannels } from '../runtime/actor/channel-repair.ts';
-import { groupCount } from '../runtime/actor/shard.ts';
-import type { BackupSource, ClusterFacts } from '../runtime/backup/source.ts';
-import { storeSource } from '../runtime/backup/store-source.ts';
-import { isStandalone } from '../runtime/base/embedding.ts';
-import { refused } from '../runtime/base/errors.ts';
-import type { Cli } from '../runtime/cli/cli-row.ts';
-import type { Environment } from '../runtime/config/schema.ts';
-import { openDataDirectory, requireNoUnfinishedRestore } from '../runtime/store/data-directory.ts';
-import type { ReadableStore } from '../runtime/store/layered-store.ts';
-import { openNodeStore } from '../runtime/store/node-store.ts';
-import { unlockDirectory } from '../runtime/store/sealing/key-source.ts';
-import type { StoreKey } from '../runtime/store/sealing/store-key.ts';
-import { type Config, configSchema } from './config.ts';
-import { kinds } from './kinds.ts';
+import type { StoppedNodeReader } from '../../runtime/backup/commands/backup-salvage.ts';
+import { type Members, readMembership } from '../identity/identity-files.ts';
+import { replicasOfNewCluster } from './member-state.ts';
+import { readOfflineState } from '../replication/recovery/offline-state.ts';
+import { repairedChannels } from '../../runtime/actor/channel-repair.ts';
+import { groupCount } from '../../runtime/actor/shard.ts';
+import type { BackupSource, ClusterFacts } from '../../runtime/backup/source.ts';
+import { storeSource } from '../../runtime/backup/store-source.ts';
+import { refused } from '../../runtime/base/errors.ts';
+import type { Cli } from '../../runtime/cli/cli-row.ts';
+import type { Environment } from '../../runtime/config/schema.ts';
+import { openDataDirectory, requireNoUnfinishedRestore } from '../../runtime/store/data-directory.ts';
+import type { ReadableStore } from '../../runtime/store/layered-store.ts';
+import { openNodeStore } from '../../runtime/store/node-store.ts';
+import { unlockDirectory } from '../../runtime/store/sealing/key-source.ts';
+import type { StoreKey } from '../../runtime/store/sealing/store-key.ts';
+import type { ClusterConfig } from '../membership/config.ts';
+import type { OfflineProgram } from './offline-program.ts';
 
 export interface StoppedNode {
   readonly members: Members;
@@ -31,16 +30,19 @@ export interface StoppedNode {
   readonly corruptShards: readonly number[];
 }
 
-export const readStoppedNode: StoppedNodeReader = async (sources, surroundings, use) => {
-  const { config } = configSchema.load(sources);
-  await withStoppedNode(config, sources.env ?? {}, surroundings, ({ source, shards, corruptShards }) =>
-    use(source, shards.size, corruptShards),
-  );
-};
+export const stoppedNodeReader =
+  (program: OfflineProgram): StoppedNodeReader =>
+  async (sources, surroundings, use) => {
+    const { config } = program.configSchema.load(sources);
+    await withStoppedNode(program, config, sources.env ?? {}, surroundings, ({ source, shards, corruptShards }) =>
+      use(source, shards.size, corruptShards),
+    );
+  };
 
 /** Runs `use` while the directory is locked. */
 export async function withStoppedNode<Result>(
-  config: Config,
+  program: OfflineProgram,
+  config: ClusterConfig,
   environment: Environment,
   { clock, random }: Pick<Cli, 'clock' | 'random'>,
   use: (node: StoppedNode) => Promise<Result>,
@@ -49,7 +51,7 @@ export async function withStoppedNode<Result>(
   const members = await readMembership(config.data);
   if (members === null || members.isWitness === true) {
     throw refused('nothingToSalvage', {
-      problem: `${config.data} is not the data directory of a node that stores ${isStandalone() ? 'mail' : 'actors'}.`,
+      problem: `${config.data} is not the data directory of a node that stores data.`,
       fix: 'name the directory of the stopped node with --data DIR.',
     });
   }
@@ -89,7 +91,7 @@ export async function withStoppedNode<Result>(
         storeKey,
         store,
         usedBytes: sizeBytes - reusableBytes,
-        source: storeSource(store, facts, shards, application === 'library' ? [] : [...kinds.values()]),
+        source: storeSource(store, facts, shards, application === 'library' ? [] : program.server().kinds),
         shards: new Set([...shards].filter(isInBackup)),
         corruptShards: corruptShards.filter(isInBackup),
       });

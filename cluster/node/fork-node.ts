@@ -4,33 +4,31 @@
  */
 import { copyFileSync, existsSync, rmSync } from 'node:fs';
 import { basename, join, resolve, sep } from 'node:path';
-import type { ForkedDirectory, Forker, ForkOutcome } from '../cluster/admin/cli/fork-row.ts';
-import { copyMarkerName } from '../cluster/identity/whereabouts.ts';
-import { interruptible } from '../runtime/backup/commands/interruption.ts';
-import { withProgress } from '../runtime/backup/commands/restore-report.ts';
-import { settingAtRestore } from '../runtime/backup/restore/codes.ts';
-import { storeBytesOf } from '../runtime/backup/restore/directory.ts';
-import type { RestoredNode } from '../runtime/backup/restore/node-restore.ts';
-import { storeReader } from '../runtime/backup/store-reader.ts';
-import { refused } from '../runtime/base/errors.ts';
-import { randomText } from '../runtime/base/ids.ts';
-import type { Cli } from '../runtime/cli/cli-row.ts';
-import type { Input } from '../runtime/cli/input.ts';
-import { sourcesOf } from '../runtime/cli/node-rows.ts';
-import { findNodeFile, keepInNodeFile } from '../runtime/config/node-file.ts';
-import { holdsNode, holdsRehearsal, readDataHeader, swapOrderName } from '../runtime/store/data-directory.ts';
-import { lockDirectory } from '../runtime/store/directory-lock.ts';
-import { beginSwap, finishSwap, formerFolder, type Swap, workFolder } from '../runtime/store/directory-swap.ts';
-import { freeBytesAt } from '../runtime/store/file-system.ts';
-import { splitSets } from '../actors/base/settings/seeds.ts';
-import { settingCatalogue } from './catalogues.ts';
-import { type Config, configSchema } from './config.ts';
+import type { ForkedDirectory, Forker, ForkOutcome } from '../admin/cli/fork-row.ts';
+import { copyMarkerName } from '../identity/whereabouts.ts';
+import { interruptible } from '../../runtime/backup/commands/interruption.ts';
+import { withProgress } from '../../runtime/backup/commands/restore-report.ts';
+import { storeBytesOf } from '../../runtime/backup/restore/directory.ts';
+import type { RestoredNode } from '../../runtime/backup/restore/node-restore.ts';
+import { storeReader } from '../../runtime/backup/store-reader.ts';
+import { refused } from '../../runtime/base/errors.ts';
+import { randomText } from '../../runtime/base/ids.ts';
+import type { Cli } from '../../runtime/cli/cli-row.ts';
+import type { Input } from '../../runtime/cli/input.ts';
+import { sourcesOf } from '../../runtime/cli/node-rows.ts';
+import { findNodeFile, keepInNodeFile } from '../../runtime/config/node-file.ts';
+import { holdsNode, holdsRehearsal, readDataHeader, swapOrderName } from '../../runtime/store/data-directory.ts';
+import { lockDirectory } from '../../runtime/store/directory-lock.ts';
+import { beginSwap, finishSwap, formerFolder, type Swap, workFolder } from '../../runtime/store/directory-swap.ts';
+import { freeBytesAt } from '../../runtime/store/file-system.ts';
+import type { ClusterConfig } from '../membership/config.ts';
+import type { OfflineProgram } from './offline-program.ts';
 import { writeNode } from './restore-node.ts';
 import { type StoppedNode, withStoppedNode } from './stopped-node.ts';
 
-export const forker: Forker = {
+export const forker = (program: OfflineProgram): Forker => ({
   async fork(cli, input, approve) {
-    const { config, path } = placeOf(cli, input);
+    const { config, path } = placeOf(program, cli, input);
     if (resume(path, input) === 'fork') return outcomeOf(path, 'forked');
     if (holdsRehearsal(path) && !existsSync(join(path, copyMarkerName))) return outcomeOf(path, 'unchanged');
     if (existsSync(join(path, formerFolder))) {
@@ -40,7 +38,7 @@ export const forker: Forker = {
       });
     }
 
-    const restored = await withStoppedNode(config, cli.io.environment, cli, async (node) => {
+    const restored = await withStoppedNode(program, config, cli.io.environment, cli, async (node) => {
       // A killed run leaves it behind.
       if (!input.flag('dry-run')) discardWork(path);
       const { shardCount } = node.facts;
@@ -55,7 +53,7 @@ export const forker: Forker = {
         neededBytes: storeBytesOf(backup.summary) + config.store.freeBytesMin,
         freeBytes: freeBytesAt(path),
       });
-      return isApproved ? await build(cli, input, config, backup, node) : null;
+      return isApproved ? await build(program, cli, input, config, backup, node) : null;
     });
     if (restored === null) return null;
 
@@ -69,7 +67,7 @@ export const forker: Forker = {
   },
 
   async undo(cli, input, approve) {
-    const { config, path } = placeOf(cli, input);
+    const { config, path } = placeOf(program, cli, input);
     if (resume(path, input) === 'undo') return outcomeOf(path, 'undone');
     if (!holdsRehearsal(path) || !holdsNode(join(path, formerFolder))) {
       throw refused('forkNotFound', {
@@ -84,13 +82,14 @@ export const forker: Forker = {
     swap(path, 'undo', config);
     return outcomeOf(path, 'undone');
   },
-};
+});
 
-function placeOf(cli: Cli, input: Input): { readonly config: Config; readonly path: string } {
-  const sources = sourcesOf(input, cli.io.environment);
-  const [setting] = splitSets(settingCatalogue, sources.sets ?? []).cluster;
-  if (setting !== undefined) throw settingAtRestore(setting.key);
-  const { config } = configSchema.load({ ...sources, alsoKnown: settingCatalogue.names });
+function placeOf(
+  program: OfflineProgram,
+  cli: Cli,
+  input: Input,
+): { readonly config: ClusterConfig; readonly path: string } {
+  const { config } = program.configSchema.load(program.nodeSources(sourcesOf(input, cli.io.environment)));
   return { config, path: resolve(config.data) };
 }
 
@@ -128,9 +127,10 @@ const discardWork = (path: string): void => rmSync(join(path, workFolder), { rec
 
 /** Writes the new node into the work folder, and removes that after a failure. */
 async function build(
+  program: OfflineProgram,
   cli: Cli,
   input: Input,
-  config: Config,
+  config: ClusterConfig,
   reader: ReturnType<typeof backupOf>,
   { storeKey }: StoppedNode,
 ): Promise<RestoredNode> {
@@ -147,7 +147,12 @@ async function build(
   try {
     return await interruptible(cli, 'fork', (signal) =>
       withProgress({ cli, input, signal }, 'copied', (progress) =>
-        writeNode({ ...order, sources: { env: cli.io.environment }, node: null, progress, signal }, own, keepKeys),
+        writeNode(
+          program,
+          { ...order, sources: { env: cli.io.environment }, node: null, progress, signal },
+          own,
+          keepKeys,
+        ),
       ),
     );
   } catch (error) {
@@ -156,7 +161,7 @@ async function build(
   }
 }
 
-function swap(path: string, direction: Swap, config: Config): void {
+function swap(path: string, direction: Swap, config: ClusterConfig): void {
   const named = pathsIn(config);
   const isNamed = (entry: string): boolean => named.some((each) => each === entry || each.startsWith(entry + sep));
   whileLocked(path, () => {

@@ -1,45 +1,46 @@
 /** Creates the data directory of a single node from a backup: the restored store, and the files that `ringpost init` writes. */
-import { splitSets } from '../actors/base/settings/seeds.ts';
-import { configOf, keepConfig } from '../cluster/admin/cli/forming.ts';
-import { prepareFounding } from '../cluster/identity/founding.ts';
-import type { ClusterConfig } from '../cluster/membership/config.ts';
-import { isKindFeature, missingFeatures } from '../cluster/membership/metadata/features.ts';
-import { meshAddress } from '../cluster/mesh/advertised-address.ts';
-import { nextGeneration, ordinalOf } from '../cluster/mesh/generation.ts';
-import { restoreNeedsNewerVersion, settingAtRestore } from '../runtime/backup/restore/codes.ts';
-import { requireEmpty, restoreDirectory, storeBytesOf } from '../runtime/backup/restore/directory.ts';
-import type { NodeOrder, NodeRestore, NodeRestorer, RestoredNode } from '../runtime/backup/restore/node-restore.ts';
-import { nodeId } from '../runtime/base/ids.ts';
-import { loadStoreKey } from '../runtime/store/sealing/key-source.ts';
-import { configSchema } from './config.ts';
-import { features } from './kinds.ts';
-import { restoreLibraryStore, restoreMailStore } from './restore-store.ts';
-import { settingCatalogue } from './catalogues.ts';
+import { configOf, type FormingOrder, keepConfig } from '../admin/cli/forming.ts';
+import { prepareFounding } from '../identity/founding.ts';
+import type { ClusterConfig } from '../membership/config.ts';
+import { isKindFeature, missingFeatures } from '../membership/metadata/features.ts';
+import { meshAddress } from '../mesh/advertised-address.ts';
+import { nextGeneration, ordinalOf } from '../mesh/generation.ts';
+import { restoreNeedsNewerVersion } from '../../runtime/backup/restore/codes.ts';
+import { requireEmpty, restoreDirectory, storeBytesOf } from '../../runtime/backup/restore/directory.ts';
+import type { NodeOrder, NodeRestore, NodeRestorer, RestoredNode } from '../../runtime/backup/restore/node-restore.ts';
+import { type RestoredStore, restoreStore, type StoreRestore } from '../../runtime/backup/restore/restore-store.ts';
+import { nodeId } from '../../runtime/base/ids.ts';
+import { loadStoreKey } from '../../runtime/store/sealing/key-source.ts';
+import { restoredLogRows } from '../replication/recovery/restored-logs.ts';
+import type { OfflineProgram } from './offline-program.ts';
 
-export const nodeRestorer: NodeRestorer = {
-  canRead: ({ cluster }) => missingFeatures(cluster.features, features).length === 0,
+export const nodeRestorer = (program: OfflineProgram): NodeRestorer => ({
+  canRead: ({ cluster }) => missingFeatures(cluster.features, program.features).length === 0,
   check(order) {
-    const { data, store } = configOf(formingOf(order));
+    const { data, store } = configOf(formingOf(program, order));
     requireEmpty(data);
     return { isStoreEncrypted: [store.keyFile, store.keyCredential, store.keyCommand].some((source) => source !== '') };
   },
-  restore,
-};
+  async restore(order) {
+    const forming = formingOf(program, order);
+    const config = configOf(forming);
+    return await writeNode(program, order, config, () => keepConfig(forming, config));
+  },
+});
 
-function formingOf({ sources, node, clock, random }: NodeOrder) {
-  const [setting] = splitSets(settingCatalogue, sources.sets ?? []).cluster;
-  if (setting !== undefined) throw settingAtRestore(setting.key);
-  return { configSchema, sources: { ...sources, alsoKnown: settingCatalogue.names }, node, clock, random };
+function formingOf(program: OfflineProgram, { sources, node, clock, random }: NodeOrder): FormingOrder {
+  return { configSchema: program.configSchema, sources: program.nodeSources(sources), node, clock, random };
 }
 
-async function restore(order: NodeRestore): Promise<RestoredNode> {
-  const forming = formingOf(order);
-  const config = configOf(forming);
-  return await writeNode(order, config, () => keepConfig(forming, config));
+/** The command does not have the kinds of a library cluster, so every row is copied unchanged. */
+function restoreLibraryStore(restore: StoreRestore): Promise<RestoredStore> {
+  const words = { events: 'the events', unknownNotice: '' };
+  return restoreStore(restore, { kinds: new Map(), steps: new Map(), words, logStart: restoredLogRows });
 }
 
-/** @param keepKeys saves the configuration of a mail node in its directory, and returns the file */
+/** @param keepKeys saves the configuration of a server in its directory, and returns the file */
 export async function writeNode(
+  program: OfflineProgram,
   order: NodeRestore,
   config: ClusterConfig,
   keepKeys: () => string | null,
@@ -48,6 +49,8 @@ export async function writeNode(
   const { id, programVersion, cluster } = reader.summary;
   const { clusterId, shardCount, application } = cluster;
   const isLibrary = application === 'library';
+  const fillStore = isLibrary ? restoreLibraryStore : program.server().restoreStore;
+  const { features } = program;
   // `startNode` checks the kinds of a library cluster.
   const missing = missingFeatures(cluster.features, features).filter((name) => !(isLibrary && isKindFeature(name)));
   if (missing.length > 0) throw restoreNeedsNewerVersion(id, programVersion, missing);
@@ -67,7 +70,7 @@ export async function writeNode(
     compresses: limits.compression,
   };
   return await restoreDirectory(directory, async (store, requireSpace) => {
-    const restored = await (isLibrary ? restoreLibraryStore : restoreMailStore)({
+    const restored = await fillStore({
       reader,
       later: order.later,
       isExact: order.isExact,
