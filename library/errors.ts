@@ -1,12 +1,16 @@
 /** The one error class that applications see, and the conversion to it. */
 import { type ErrorData, explained, OperationError, problemOf } from '../runtime/base/errors.ts';
 import type { EffectFailure } from './actor-types.ts';
+import { advised } from './advice.ts';
 import { applicationCodePrefix, valueTooLarge } from './codes.ts';
 import { decodeValue, encodedBytes, encodeValue } from './values.ts';
 
 const dataBytesMax = 16 * 1024;
-/** Only the `data` option is sent. A field of that name in a subclass may be private, or no JSON. */
-const sentData = new WeakMap<ActorError, unknown>();
+/**
+ * The key under which each `ActorError` has its `data` option. Only that is sent: a field of that name in a subclass may be private, or
+ * no JSON. All copies of the library in a process know their errors by this key, so it never changes.
+ */
+const sentData = Symbol.for('ringpost.ActorError.data');
 
 /** Declares `data` through a mapped type, so that a subclass can have its own without `override`. */
 const ErrorWithData: Omit<ErrorConstructor, 'prototype'> &
@@ -32,18 +36,25 @@ export class ActorError extends ErrorWithData {
     super(message ?? code, options?.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.transient = options?.transient === true;
-    if (options?.data === undefined) return;
-
-    sentData.set(this, options.data);
-    if (!('data' in new.target.prototype)) this.data = options.data;
+    Object.defineProperty(this, sentData, { value: options?.data });
+    if (options?.data !== undefined && !('data' in new.target.prototype)) this.data = options.data;
   }
 }
 
+// `instanceof ActorError` also holds for the errors of another copy. A subclass inherits this method, and keeps the usual meaning.
+Object.defineProperty(ActorError, Symbol.hasInstance, {
+  value(this: unknown, value: unknown): boolean {
+    if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
+    return this === ActorError && value instanceof Error && sentData in value;
+  },
+});
+
 /** Encodes the data of an error as JSON text, with its bytes on a second line. Throws if it is invalid or too large. */
 export function payloadOf(error: ActorError): { readonly payload?: string } {
-  if (!sentData.has(error)) return {};
+  const data: unknown = Reflect.get(error, sentData);
+  if (data === undefined) return {};
 
-  const encoded = encodeValue(sentData.get(error), 'error.data');
+  const encoded = encodeValue(data, 'error.data');
   if (encodedBytes(encoded) > dataBytesMax) throw valueTooLarge('data of an ActorError', '16 KiB');
   return {
     payload: typeof encoded === 'string' ? encoded : `${encoded[0]}\n${Buffer.from(encoded[1]).toString('base64')}`,
@@ -67,7 +78,11 @@ export function actorErrorOf(error: unknown): ActorError {
   const message =
     code === 'outcomeUnknown' ? explained({ problem: problemOf(error.data), fix: safeRetry }).text : error.message;
   const ownCode = code.startsWith(applicationCodePrefix) ? code.slice(applicationCodePrefix.length) : code;
-  return new ActorError(ownCode, message, { transient, cause, data: dataOf(error.data.payload) });
+  return new ActorError(ownCode, ownCode === code ? advised(message) : message, {
+    transient,
+    cause,
+    data: dataOf(error.data.payload),
+  });
 }
 
 export function failureOf(error: ErrorData): EffectFailure {

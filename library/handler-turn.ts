@@ -186,7 +186,9 @@ const shortened = (text: string): string => text.slice(0, messageLengthMax).toWe
 export function describeThrown(error: unknown): string {
   if (!isNativeError(error)) return shown(error);
   const frame = /^ +(at .*:\d+\)?)$/m.exec(error.stack ?? '')?.[1];
-  return shortened(`${error.name}: ${error.message}${frame === undefined ? '' : `, ${frame}`}`);
+  const isForeign = error.name === 'ActorError' && !(error instanceof ActorError);
+  const name = isForeign ? 'an ActorError of another package, or of a copy of Ringpost before 0.4.0' : error.name;
+  return shortened(`${name}: ${error.message}${frame === undefined ? '' : `, ${frame}`}`);
 }
 
 const generationIn = (run: HandlerRun, view: EngineView): number => (run.generation ??= generationOf(view));

@@ -11,6 +11,7 @@ import { secretCharactersMin } from '../runtime/config/join-variables.ts';
 import { type ConfigSources, thisMachine } from '../runtime/config/load.ts';
 import type { LogFields, Logger, LogLine } from '../runtime/observe/logger.ts';
 import { holdsNode, readDataHeader, requireApplication } from '../runtime/store/data-directory.ts';
+import { advised, advisedFields } from './advice.ts';
 import { configSchema, type LibraryConfig } from './config.ts';
 import type { JoinOptions, LogEntry, NodeOptions } from './node-types.ts';
 
@@ -193,7 +194,7 @@ export function loggerOf(
   const lineOf =
     (level: LogEntry['level']): LogLine =>
     (fields, text) => {
-      const entry = { ...fields, ...base, level, text };
+      const entry = { ...advisedFields(fields), ...base, level, text: advised(text) };
       try {
         sink(entry);
       } catch (err) {

@@ -42,7 +42,12 @@ export function mockEffect<E, Name extends keyof E & string>(
 ): void {
   try {
     const mocks = mocksOfSimulation.get(simulation?.actor);
-    if (mocks === undefined) throw badArgument('simulation', simulation, 'the argument of the workload');
+    if (mocks === undefined)
+      throw badArgument(
+        'simulation',
+        simulation,
+        'the argument of the workload, and import simulate and mockEffect from one package',
+      );
     mocks.set(kind?.name, name, run);
   } catch (error) {
     throw actorErrorOf(error);

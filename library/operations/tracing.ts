@@ -4,12 +4,22 @@ import type { Service } from '../../runtime/node/service.ts';
 import { tracingOptions } from '../../runtime/observe/tracing/options.ts';
 import { tracer } from '../../runtime/observe/tracing/tracer.ts';
 import type { ClusterAccess } from '../actor-client.ts';
+import { tracingPackages } from '../package-facts.ts';
 import type { OperatedNode } from './services.ts';
 
 export function tracingService({ config, version, log }: OperatedNode): Service {
   const { options, warnings } = tracingOptions(config, process.env);
   for (const warning of warnings) log.warn({}, warning);
   if (options === null) return {};
+
+  if (!Object.keys(tracingPackages).every(isInstalled)) {
+    const packages = Object.entries(tracingPackages).map((entry) => entry.join('@'));
+    log.warn(
+      {},
+      `tracing is off, because its packages are not installed. Fix: run "npm install ${packages.join(' ')}".`,
+    );
+    return {};
+  }
 
   let tracing: NodeTracing | undefined;
   return {
@@ -26,6 +36,15 @@ export function tracingService({ config, version, log }: OperatedNode): Service 
     },
     stop: async () => await tracing?.stop(),
   };
+}
+
+function isInstalled(name: string): boolean {
+  try {
+    import.meta.resolve(name);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 export const withSpans = ({ router, watches }: ClusterAccess): ClusterAccess => ({

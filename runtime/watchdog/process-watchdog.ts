@@ -9,7 +9,7 @@ import type { Strike } from '../actor/turn-strikes.ts';
 import type { Logger } from '../observe/logger.ts';
 import { typeStrippingOptions } from '../threads/type-stripping.ts';
 import { CrashMarks } from './crash-marks.ts';
-import { sharedTurnState, slot, verdict } from './shared-state.ts';
+import { newTurnState, shareTurnState, slot, verdict } from './shared-state.ts';
 
 export interface ProcessWatchdogOptions {
   readonly dataPath: string;
@@ -25,8 +25,10 @@ const repeatedShare = 1 / 4;
 /** A flush does not wait for the line that the thread pool is writing, and a kill would lose it. */
 const lastLineMs = 250;
 
-/** The inspector reaches only the main thread, so the turns of a node in a worker are shown to no watcher. */
-const state = isMainThread ? sharedTurnState() : new Int32Array(3);
+/** Each copy of the library in a process has its own, because two watchers must not interrupt one turn. */
+const state = newTurnState();
+// The inspector reaches only the main thread, so the turns of a node in a worker are shown to no watcher.
+if (isMainThread) shareTurnState(state);
 state[slot.heapMebibytesMax] = heapMebibytesMax();
 
 /** Returns the limit of the old generation. V8 reports only its sum with the young one, which by default is under a tenth. */
@@ -139,6 +141,8 @@ export class ProcessWatchdog implements Watchdog {
 }
 
 function startWatcher(log: Logger): NonNullable<typeof watcher> {
+  // Another copy may have been loaded since.
+  shareTurnState(state);
   const worker = new Worker(new URL('./watcher-thread.ts', import.meta.url), {
     ...typeStrippingOptions,
     name: 'watchdog',

@@ -12,14 +12,16 @@ export const slot = {
 
 export const verdict = { time: 1, memory: 2 } as const;
 
-const key = 'ringpost.watchdog';
+/** A copy of the library before 0.4.0 would write to the memory that it finds under `ringpost.watchdog`. */
+const key = 'ringpost.turnState';
 
-/** Returns the same memory on the core thread and on each thread that it starts after its first call. */
-export function sharedTurnState(): Int32Array {
-  const state = (getEnvironmentData(key) as Int32Array | undefined) ?? new Int32Array(new SharedArrayBuffer(12));
-  setEnvironmentData(key, state);
-  return state;
-}
+export const newTurnState = (): Int32Array => new Int32Array(new SharedArrayBuffer(12));
+
+/** Gives the memory to each thread that the core thread starts from now on. */
+export const shareTurnState = (state: Int32Array): void => setEnvironmentData(key, state);
+
+/** Returns the memory that this thread was given. */
+export const sharedTurnState = (): Int32Array => (getEnvironmentData(key) as Int32Array | undefined) ?? newTurnState();
 
 /** The core thread, as the watcher sees it. */
 export interface WatchedCore {
