@@ -13,13 +13,14 @@ import { explainFileError } from '../runtime/cli/file-errors.ts';
 import { buildMainPackage, buildSendmailPackage } from './debian-packages.ts';
 import { addInstalledFiles, type Release } from './layout.ts';
 import { buildChart, buildNpmPackage, checkVersions, copyComponentList, writeChecksums } from './release.ts';
+import { buildRuntimePackage } from './runtime-package.ts';
 import { buildTarball, tarballName } from './tarball.ts';
 import { readSource, Tree } from './tree.ts';
 
 const usage = `Usage: npm run package -- [options]
   --out DIR           where to write the packages (default: dist)
-  --only deb|tarball  build one format (default: both)
-  --release           add the npm package, the chart, the list of components and checksums (npm run release)
+  --only FORMAT       deb, tarball, or runtime for the npm package ringpost-runtime (default: deb and tarball)
+  --release           add the npm packages, the chart, the list of components and checksums (npm run release)
   --revision N        Debian revision; raise it for a new build of the same version (default: 1)
   --maintainer TEXT   "Name <address>" in the Debian packages`;
 
@@ -43,13 +44,15 @@ function parseOptions() {
 async function main(): Promise<void> {
   const { out, only, release: isRelease, revision, maintainer, help } = parseOptions();
   if (help === true) return console.log(usage);
-  if (only !== undefined && only !== 'deb' && only !== 'tarball')
-    throw wrongUsage(`--only must be deb or tarball, not "${only}".`);
+  if (only !== undefined && !['deb', 'tarball', 'runtime'].includes(only))
+    throw wrongUsage(`--only must be deb, tarball or runtime, not "${only}".`);
   if (!/^\d[a-z\d.+~]*$/i.test(revision))
     throw wrongUsage(`--revision must look like 2 or 1+site3, not "${revision}".`);
   if (!/^[^<>\n]+ <\S+@\S+>$/.test(maintainer))
     throw wrongUsage(`--maintainer must look like "Name <address>", not "${maintainer}".`);
-  if (only !== 'tarball' && spawnSync('dpkg-deb', ['--version']).status !== 0)
+  if (only === 'runtime' && isRelease)
+    throw wrongUsage('--release builds all npm packages, so leave out --only runtime.');
+  if (only !== 'tarball' && only !== 'runtime' && spawnSync('dpkg-deb', ['--version']).status !== 0)
     throw refused('toolMissing', {
       problem: 'dpkg-deb is not installed.',
       fix: 'install dpkg, or add --only tarball.',
@@ -68,8 +71,11 @@ async function buildAll(release: Release, out: string, only: string | undefined,
     built.push(path);
     console.log(path);
   };
+  const addRuntimePackage = (): void => report(buildRuntimePackage(work, out));
 
   try {
+    if (only === 'runtime') return addRuntimePackage();
+
     console.error('Collecting the program, its dependencies and Node…');
     const files = new Tree(join(work, tarballName(release)));
     await addInstalledFiles(files, release);
@@ -85,8 +91,9 @@ async function buildAll(release: Release, out: string, only: string | undefined,
       report(buildTarball(files, out));
     }
     if (isRelease) {
-      console.error('Building the npm package and the chart…');
+      console.error('Building the npm packages and the chart…');
       report(buildNpmPackage(release.version, out));
+      addRuntimePackage();
       report(buildChart(release.version, out));
       report(copyComponentList(files, release, out));
       report(writeChecksums(built, out));

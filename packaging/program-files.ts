@@ -51,11 +51,11 @@ function addSource(tree: Tree, path: string): void {
 }
 
 /** Node blanks a character beyond ASCII with a special space. The bundler would write that as an escape, which is no white space. */
-const withoutTypes = (source: string): string =>
+export const withoutTypes = (source: string): string =>
   stripTypeScriptTypes(source).replaceAll(/[\u00a0\u2002\ufeff]/g, (found, at: number) =>
     found === source[at] ? found : ' ',
   );
 
 /** Renames the sources in imports and in the URLs of worker threads, which are single-quoted literals or the templates of imports. */
-const withJsPaths = (source: string): string =>
+export const withJsPaths = (source: string): string =>
   source.replaceAll(/('[\w./-]*\w)\.ts'/g, "$1.js'").replaceAll(/(import\(`[^`]*)\.ts`/g, '$1.js`');

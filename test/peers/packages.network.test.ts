@@ -238,7 +238,7 @@ async function checkReleaseFiles(shared: string): Promise<void> {
   const shell = async (line: string): Promise<string> => (await run('sh', ['-c', line], { cwd: shared })).stdout;
   const verified = await shell('LC_ALL=C sha256sum --check --strict SHA256SUMS');
   const kinds = verified.match(/(?:deb|tar\.gz|tgz|cdx\.json)(?=: OK$)/gm);
-  assert.deepEqual(kinds, ['deb', 'deb', 'tar.gz', 'tgz', 'tgz', 'cdx.json']);
+  assert.deepEqual(kinds, ['deb', 'deb', 'tar.gz', 'tgz', 'tgz', 'tgz', 'cdx.json']);
 
   const { version } = manifest;
   assert.equal(JSON.parse(await shell(`tar -xOf ringpost-${version}.tgz package/package.json`)).version, version);

@@ -10,6 +10,7 @@ import { steadyPort } from '../../../drill/harness/process-ports.ts';
 import { requiresTool } from '../../../drill/harness/tools.ts';
 import { checkLibrary } from './installed-library.ts';
 import { checkOrders } from './installed-orders.ts';
+import { checkRuntimePackage } from './installed-runtime.ts';
 import { root } from './launch.ts';
 import { assertRoundTrip, expectSuccess, type Installed, run } from './round-trip.ts';
 import { isLongRun, onlyInLongRun } from '../../support/long-run.ts';
@@ -166,4 +167,14 @@ void test('install routes', async (t) => {
       },
     );
   }
+});
+
+void test('the package ringpost-runtime', { timeout: 600_000 }, async (t) => {
+  const user = new User(tempDir(t), await steadyPort());
+  const build = ['run', '--silent', 'package:runtime', '--', '--out', user.home];
+  const tarball = execFileSync('npm', build, { cwd: root }).toString().trim();
+  user.directory('.');
+  const project = user.directory('project', (path) => writeFileSync(join(path, 'package.json'), projectManifest));
+  await user.run(project, 'npm', 'install', tarball);
+  await checkRuntimePackage(t, user.program(project, 'npm'));
 });
