@@ -5,4 +5,4 @@ export { ActorError } from './errors.ts';
 export { listActors } from './list-actors.ts';
 export { connect } from './remote/connect.ts';
 export type { RunState, RunStatus, Workflow, WorkflowRun } from './workflow-types.ts';
-export { workflowRun } from './workflows/workflow-run.ts';
+export { listRuns, workflowRun } from './workflows/workflow-run.ts';

@@ -25,7 +25,8 @@ import {
   sweepTimer,
   timerSpans,
 } from './generations.ts';
-import { HandlerTurn, payloadTable, putTimerPayload } from './handler-turn.ts';
+import { HandlerTurn, putTakenTimer } from './handler-turn.ts';
+import { payloadTable, type ScheduledTimer } from './schedule-rows.ts';
 import type { Encoded } from './values.ts';
 
 /** With the longest keys, these fit beside the 2 MiB that a handler may write. */
@@ -33,7 +34,7 @@ const firstItemsMax = 256;
 const sweptItemsMax = 1_024;
 const sweptBytesMax = 4 * 1024 * 1024;
 /** An older leader would show the hidden rows. */
-const feature = { name: 'Deletions of actors', level: '0.4.0' } as const;
+const feature = { name: 'Deletions of actors', since: '0.4.0' } as const;
 /** Only the first deletion of a turn removes rows, so that a loop of them stays within the limits of a turn. */
 const deleting = new WeakSet<ActorTurn>();
 
@@ -50,7 +51,8 @@ export const placesOf = (first: number, end: number): Place[] => [
  * Pending effects still run, but their `results` and `failures` handlers do not. Command IDs are kept.
  */
 export function deleteActor(turn: Turn): void {
-  if (!(turn instanceof HandlerTurn)) throw actorErrorOf(badArgument('turn', turn, 'the turn of a handler'));
+  if (!(turn instanceof HandlerTurn))
+    throw actorErrorOf(badArgument('turn', turn, 'the turn of a handler, on a node of this copy of the library'));
 
   HandlerTurn.changeGeneration(turn, (inner) => {
     const isRepeated = deleting.has(inner);
@@ -90,7 +92,7 @@ export function removeTimer(turn: ActorTurn, storedName: string): void {
 }
 
 /** Completes the retry of a timer's dead letter, which the engine has set again. It moves to the present generation. */
-export function restoreTimer(turn: ActorTurn, storedName: string, payload: Encoded): void {
+export function restoreTimer(turn: ActorTurn, storedName: string, taken: Encoded | ScheduledTimer): void {
   const name = ownTimerName(storedName);
   const present = storedTimerName(generationOf(turn), name);
   if (isHiddenTimer(turn, storedName)) {
@@ -98,5 +100,5 @@ export function restoreTimer(turn: ActorTurn, storedName: string, payload: Encod
     turn.setTimer(present, turn.timerDue(storedName)!);
     turn.clearTimer(storedName);
   }
-  putTimerPayload(turn, present, payload);
+  putTakenTimer(turn, present, taken);
 }

@@ -28,7 +28,7 @@ export { ActorError } from './errors.ts';
 export { listActors } from './list-actors.ts';
 export type { Flow, RunState, RunStatus, Signal, Workflow, WorkflowRun } from './workflow-types.ts';
 export { defineWorkflow } from './workflows/define-workflow.ts';
-export { workflowRun } from './workflows/workflow-run.ts';
+export { listRuns, workflowRun } from './workflows/workflow-run.ts';
 export { nextCronTime, setSchedule } from './schedules.ts';
 export type {
   ActorNode,

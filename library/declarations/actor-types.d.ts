@@ -39,6 +39,13 @@ export interface Turn extends View {
     setTimer(name: string, dueMs: number, payload?: Unchecked): void;
     clearTimer(name: string): void;
 }
+/** The times at which a timer repeats. */
+export interface Schedule {
+    /** Five fields such as `30 9 * * MON-FRI`, six with the second first, or a name such as `@daily`. */
+    readonly cron: string;
+    /** An IANA name such as `Europe/Berlin`. Default: `UTC`. */
+    readonly timeZone?: string | undefined;
+}
 /** The turn of a kind that has effects. */
 export interface EffectTurn<E = Effects> extends Turn {
     /** Runs the effect at least once after this turn is committed. Returns its idempotency key. */
@@ -67,6 +74,15 @@ export interface Effect<In = Unchecked, Result = unknown> {
     readonly backoffMsMax?: number | undefined;
     /** The number of attempts that one node runs at a time. Default: 16. */
     readonly concurrency?: number | undefined;
+    /** Bounds the attempts of all nodes together. Default: none. */
+    readonly limit?: EffectLimit | undefined;
+}
+/** Bounds on the attempts of one effect in the whole cluster. Further attempts wait. */
+export interface EffectLimit {
+    /** The number of attempts that run at a time. */
+    readonly running?: number | undefined;
+    /** The number of attempts that start within any second. */
+    readonly perSecond?: number | undefined;
 }
 /** The last error of an effect that has become a dead letter. It is plain data, so it can be stored. */
 export interface EffectFailure {
@@ -76,7 +92,7 @@ export interface EffectFailure {
 }
 /** The signature of `defineEffect`. */
 export type DefineEffect = <In = Unchecked, Result = unknown>(effect: Effect<In, Result>) => Effect<In, Result>;
-type Effects = Readonly<Record<string, Effect>>;
+export type Effects = Readonly<Record<string, Effect>>;
 export type EffectInput<F> = F extends {
     readonly run: (...parameters: infer P) => unknown;
 } ? P extends [] ? [input?: undefined] : undefined extends P[0] ? [input?: P[0]] : [input: P[0]] : never;
@@ -91,9 +107,9 @@ type WithPlainTurn<Table, E> = string extends keyof E ? Table : {
     readonly [Name in keyof Table]: (turn: Turn, ...input: Input<Table[Name]>) => Answer<Table[Name]>;
 };
 /** The type of an input without an annotation, as in plain JavaScript. */
-type Unchecked = any;
+export type Unchecked = any;
 /** Synchronous functions by name, each with at most one input. */
-type Handlers<Context> = Readonly<Record<string, (context: Context, input: Unchecked) => unknown>>;
+export type Handlers<Context> = Readonly<Record<string, (context: Context, input: Unchecked) => unknown>>;
 /** Turns a handler that returns a promise into a type error. */
 type Synchronous<F> = 0 extends 1 & Answer<F> ? unknown : [Extract<Answer<F>, PromiseLike<unknown>>] extends [never] ? unknown : 'a handler must be synchronous';
 type AllSynchronous<Table> = {
@@ -101,8 +117,8 @@ type AllSynchronous<Table> = {
 };
 /** A table that a definition leaves out is inferred as its constraint, which would accept every name. */
 type Declared<Table> = string extends keyof Table ? Readonly<Record<symbol, never>> : Table;
-type Input<F> = F extends (context: never, ...input: infer I) => unknown ? I extends [] ? [input?: undefined] : I : never;
-type Answer<F> = F extends (...parameters: never) => infer A ? A : never;
+export type Input<F> = F extends (context: never, ...input: infer I) => unknown ? I extends [] ? [input?: undefined] : I : never;
+export type Answer<F> = F extends (...parameters: never) => infer A ? A : never;
 /** A kind of actor: the argument and the result of `defineActor`. */
 export interface ActorKind<C = Handlers<Turn>, Q extends Handlers<View> = Handlers<View>, N = Handlers<Turn>, E extends Effects = Effects> {
     /** Stored on disk, so it can never change. */
@@ -157,6 +173,10 @@ export interface WatchOptions {
     readonly signal?: AbortSignal | undefined;
     /** Ends the watch with `notReached` if it can read nothing for this long, as on a node that is cut off. Default: it keeps trying. */
     readonly timeoutMs?: number | undefined;
+}
+export interface ListOptions {
+    /** Starts after this key, which need not exist. */
+    readonly after?: string | undefined;
 }
 /** A handle for one actor, on whichever node it runs. */
 export interface Actor<C, Q> {

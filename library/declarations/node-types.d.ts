@@ -7,10 +7,12 @@ export interface NodeOptions {
     readonly data: string;
     /** The address for other nodes, such as `10.0.0.1:2580` or `:2580`. Without it, no other node can connect. */
     readonly listen?: string | undefined;
-    /** Addresses of other nodes. A new node joins their cluster. A new node without seeds founds a cluster. */
+    /** Addresses of other nodes. A new node joins their cluster. A new node without seeds or `join` founds a cluster. */
     readonly seeds?: readonly string[] | undefined;
     /** The token from `ringpost token create`, with which a new node joins. Later starts do not need it. */
     readonly token?: string | undefined;
+    /** Forms one cluster with a fixed group of peers, without a token. A new node waits for them without a time limit. */
+    readonly join?: JoinOptions | undefined;
     /** Accepts calls from `ringpost/client`. Without it, the node has no listener for clients. */
     readonly clients?: ClientListenerOptions | undefined;
     /** The permanent name of the node. Default: `n1` for the first node, and the host name with the port for the others. */
@@ -26,11 +28,28 @@ export interface NodeOptions {
         readonly code: string;
     }) => void) | undefined;
 }
+export interface JoinOptions {
+    /** The addresses of all nodes, such as `app1.internal:2580`, in the same order on every node. */
+    readonly peers: readonly string[];
+    /** A random secret of at least 32 characters, which is the same on every node. */
+    readonly secret: string;
+    /** The entry of this node in `peers`. Default: the entry that equals `listen`, or else has the name or an address of this machine. */
+    readonly self?: string | undefined;
+}
 export interface ClientListenerOptions {
     /** The address for clients, such as `10.0.0.1:2590` or `:2590`. */
     readonly listen: string;
     /** Random secrets of at least 32 characters. A function is called every second, so tokens can change without a restart. */
-    readonly tokens: readonly string[] | (() => readonly string[] | Promise<readonly string[]>);
+    readonly tokens: Tokens | (() => Tokens | Promise<Tokens>);
+}
+type Tokens = readonly (string | LimitedToken)[];
+/** A client token that allows less than a plain string does. Leave an option out rather than pass `undefined`, which is refused. */
+export interface LimitedToken {
+    readonly token: string;
+    /** The only kinds that the client may call, watch and list, as definitions or by name. Default: all. */
+    readonly kinds?: readonly (ActorKind | string)[];
+    /** With `true`, the client may run no command. Default: false. */
+    readonly readOnly?: boolean;
 }
 export interface LogEntry {
     readonly level: 'info' | 'warn' | 'error' | 'fatal';
@@ -46,5 +65,17 @@ export interface ActorNode extends Actors {
     readonly closed: Promise<void>;
     /** Hands leadership to other nodes, and releases the directory, the port and all timers. It may be repeated, and never rejects. */
     close(): Promise<void>;
+}
+/** The result of `readinessOf`. */
+export interface Readiness {
+    readonly isReady: boolean;
+    /** Empty if the node is ready. */
+    readonly reasons: readonly UnreadyReason[];
+}
+export interface UnreadyReason {
+    /** A stable name for the cause. Later releases may add others. */
+    readonly code: 'starting' | 'joining' | 'cutOff' | 'lowSpace' | 'draining' | 'closing' | 'closed' | (string & {});
+    /** The cause in words, for an operator. */
+    readonly text: string;
 }
 export {};

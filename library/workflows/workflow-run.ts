@@ -3,7 +3,8 @@ import type { ActorKind, Actors, Effects } from '../actor-types.ts';
 import { requireOptions } from '../arguments.ts';
 import { badArgument, nodeClosed } from '../codes.ts';
 import { ActorError, actorErrorOf } from '../errors.ts';
-import type { ResultOptions, RunState, Workflow, WorkflowRun } from '../workflow-types.ts';
+import { listActors } from '../list-actors.ts';
+import type { ListRunsOptions, ResultOptions, RunState, Workflow, WorkflowRun } from '../workflow-types.ts';
 import { noSuchRun, runName, runStopped } from './codes.ts';
 import { advanceEffect } from './history.ts';
 
@@ -45,6 +46,38 @@ export function workflowRun<In, Result, Steps extends Effects, SignalName extend
     state: () => actor.query('state', undefined) as Promise<RunState | undefined>,
     resume: () => ask('resume'),
     delete: (options) => ask('delete', options?.force),
+  };
+}
+
+const statuses = ['running', 'stopped', 'completed', 'failed', 'cancelled'];
+const statesAtOnce = 100;
+
+/** Yields the states of a workflow's runs, in the order of their IDs. */
+export function listRuns(actors: Actors, workflow: ActorKind, options: ListRunsOptions = {}): AsyncIterable<RunState> {
+  requireWorkflow(actors, workflow);
+  try {
+    requireOptions(options, ['status', 'after']);
+    if (![undefined, ...statuses].includes(options.status))
+      throw badArgument('status', options.status, statuses.join(', '));
+  } catch (error) {
+    throw actorErrorOf(error);
+  }
+
+  const { status, after } = options;
+  const ids = listActors(actors, workflow, { after });
+  async function statesOf(some: readonly string[]): Promise<RunState[]> {
+    const states = await Promise.all(some.map((id) => workflowRun(actors, workflow as Workflow, id).state()));
+    return states.filter(
+      (state): state is RunState => state !== undefined && state.status === (status ?? state.status),
+    );
+  }
+
+  return {
+    async *[Symbol.asyncIterator](): AsyncGenerator<RunState, void> {
+      const some: string[] = [];
+      for await (const id of ids) if (some.push(id) === statesAtOnce) yield* await statesOf(some.splice(0));
+      yield* await statesOf(some);
+    },
   };
 }
 

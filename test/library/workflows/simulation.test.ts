@@ -3,7 +3,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkout, stock } from '../../../docs/examples/checkout.ts';
-import { ActorError, defineEffect, defineWorkflow, workflowRun } from '../../../library/runtime.ts';
+import {
+  ActorError,
+  defineActor,
+  defineEffect,
+  defineWorkflow,
+  deleteActor,
+  listRuns,
+  setSchedule,
+  workflowRun,
+} from '../../../library/runtime.ts';
 import { mockEffect, type Simulation, simulate } from '../../../library/testing.ts';
 import { onlyInLongRun } from '../../support/long-run.ts';
 import { OrderLedger } from './order-ledger.ts';
@@ -66,6 +75,8 @@ async function orders(runs: number, seed = 1) {
         courses.add(ledger.check(state, cents));
         if (state.status === 'completed') shipped++;
       }
+      const completed = await Array.fromAsync(listRuns(simulation, checkout, { status: 'completed' }));
+      assert.equal(completed.length, shipped);
       assert.equal(await simulation.actor(stock, 'tea').query('left'), items - shipped);
     },
   });
@@ -122,6 +133,44 @@ const collect = (runs: number): Promise<void> =>
 void test('races replay alike, and no signal is lost or reordered when a run continues', () => collect(3));
 
 void test('the same holds in 100 seeds', onlyInLongRun, () => collect(100));
+
+void test('a schedule starts runs until its actor deletes itself, and their steps keep a limit', async () => {
+  const report = defineWorkflow({
+    name: 'report',
+    steps: { render: defineEffect({ timeoutMs: 3_000, limit: { running: 1 }, run: (page: number) => page }) },
+    run: (flow, pages: number[]) => Promise.all(pages.map((page) => flow.step('render', page))),
+  });
+  const planner = defineActor({
+    name: 'planner',
+    commands: { plan: (turn) => setSchedule(turn, 'reports', { cron: '* * * * * *' }) },
+    timer(turn) {
+      const count = (turn.get<number>('count') ?? 0) + 1;
+      turn.put('count', count);
+      turn.tell(report, `report-${count}`, 'start', [1, 2]);
+      if (count === 3) deleteActor(turn);
+    },
+  });
+
+  await simulate({
+    kinds: [report, planner],
+    faults: [],
+    runs: 1,
+    async workload(simulation) {
+      let running = 0;
+      mockEffect(simulation, report, 'render', async (page) => {
+        assert.equal(++running, 1);
+        await simulation.sleep(700);
+        running--;
+        return page;
+      });
+      await simulation.actor(planner, 'a').ask('plan');
+    },
+    async invariant(simulation) {
+      const runs = await Array.fromAsync(listRuns(simulation, report), ({ id, status }) => `${id} ${status}`);
+      assert.deepEqual(runs, ['report-1 completed', 'report-2 completed', 'report-3 completed']);
+    },
+  });
+});
 
 void test('a function that depends on a variable outside its history is caught without any fault', async () => {
   let executions = 0;
