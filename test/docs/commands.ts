@@ -22,7 +22,7 @@ export function ringpostCallsIn(shell: string): string[][] {
   }
   return commands.flatMap((words) => {
     const at = words.findIndex((word) => !beforeProgram.test(word));
-    return /^(?:.*\bbin\/)?ringpost(?:\.mjs)?$/.test(words[at] ?? '') ? [words.slice(at + 1)] : [];
+    return /^(?:.*\bbin\/)?ringpost(?:-runtime)?(?:\.mjs)?$/.test(words[at] ?? '') ? [words.slice(at + 1)] : [];
   });
 }
 

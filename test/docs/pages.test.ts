@@ -94,7 +94,7 @@ void test('docs: the parser accepts every ringpost command in a code block', asy
 void test('docs: the ringpost commands and flags that the prose names exist', async () => {
   const unknown: string[] = [];
   for (const page of pages) {
-    for (const { line, text } of inlineCodeOf(page).filter((code) => /^ringpost [a-z]/.test(code.text))) {
+    for (const { line, text } of inlineCodeOf(page).filter((code) => /^ringpost(?:-runtime)? [a-z]/.test(code.text))) {
       const error = await usageErrorOf(ringpostCallsIn(text)[0] ?? []);
       if (error !== null && isUnknownName(error)) unknown.push(`${page.path}:${line}: ${error.message}`);
     }

@@ -29,5 +29,5 @@ void test('the transfers arrive, and a second run moves no money', (t) => {
 void test('the guide shows the counter that runs', () => {
   const code = readFileSync(join(repositoryRoot, 'docs/examples/counter.ts'), 'utf8');
   const guide = readFileSync(join(repositoryRoot, 'docs/applications/runtime.md'), 'utf8');
-  assert.ok(guide.includes(code.slice(code.indexOf('import'))));
+  assert.ok(guide.includes(code.slice(code.indexOf('import')).replace('ringpost/runtime', 'ringpost-runtime')));
 });
