@@ -10,7 +10,7 @@ import { applicationCodePrefix } from './codes.ts';
 import { failureOf } from './errors.ts';
 import type { Message } from './handler-turn.ts';
 import { decodeValue, type Encoded, encodeValue } from './values.ts';
-import { encodeForHistory, type Outcome } from './workflows/history.ts';
+import { type Outcome, outcomeOf } from './workflows/history.ts';
 
 export interface ActorCall {
   readonly kind: string;
@@ -34,13 +34,12 @@ export interface CallNotice extends Message {
 export function answerCall(turn: ActorTurn, { caller: { id, ...caller } }: CallNotice, handle: () => Encoded): void {
   let outcome: Outcome;
   try {
-    outcome = { value: decodeValue(handle()) };
-    encodeForHistory(outcome.value, 'answer');
+    outcome = outcomeOf(decodeValue(handle()), 'answer');
   } catch (error) {
     if (!(error instanceof OperationError) || !error.code.startsWith(applicationCodePrefix)) throw error;
-    turn.discardChanges();
     outcome = { error: failureOf(error.data) };
   }
+  if ('error' in outcome) turn.discardChanges();
 
   const answer: Message = { kind: 'answered', input: encodeValue({ id, ...outcome }, 'answer') };
   turn.tell(caller, answer);

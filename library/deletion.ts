@@ -25,8 +25,7 @@ import {
   sweepTimer,
   timerSpans,
 } from './generations.ts';
-import { HandlerTurn, putTakenTimer } from './handler-turn.ts';
-import { payloadTable, type ScheduledTimer } from './schedule-rows.ts';
+import { payloadTable, putTakenTimer, type ScheduledTimer } from './schedule-rows.ts';
 import type { Encoded } from './values.ts';
 
 /** With the longest keys, these fit beside the 2 MiB that a handler may write. */
@@ -37,6 +36,9 @@ const sweptBytesMax = 4 * 1024 * 1024;
 const feature = { name: 'Deletions of actors', since: '0.4.0' } as const;
 /** Only the first deletion of a turn removes rows, so that a loop of them stays within the limits of a turn. */
 const deleting = new WeakSet<ActorTurn>();
+
+/** The key of the method behind `deleteActor`. It is the same in every copy of the library. */
+export const deleteMethod: unique symbol = Symbol.for('ringpost.deleteActor');
 
 export type Place = readonly [space: string, span: Span];
 
@@ -51,16 +53,17 @@ export const placesOf = (first: number, end: number): Place[] => [
  * Pending effects still run, but their `results` and `failures` handlers do not. Command IDs are kept.
  */
 export function deleteActor(turn: Turn): void {
-  if (!(turn instanceof HandlerTurn))
-    throw actorErrorOf(badArgument('turn', turn, 'the turn of a handler, on a node of this copy of the library'));
+  const own = turn as { [deleteMethod]?: () => void } | undefined;
+  if (own?.[deleteMethod] === undefined) throw actorErrorOf(badArgument('turn', turn, 'the turn of a handler'));
+  own[deleteMethod]();
+}
 
-  HandlerTurn.changeGeneration(turn, (inner) => {
-    const isRepeated = deleting.has(inner);
-    deleting.add(inner);
-    inner.laterFeature = feature;
-    inner.put(generationKey, generationOf(inner) + 1);
-    sweep(inner, isRepeated ? 0 : firstItemsMax);
-  });
+export function startGeneration(turn: ActorTurn): void {
+  const isRepeated = deleting.has(turn);
+  deleting.add(turn);
+  turn.laterFeature = feature;
+  turn.put(generationKey, generationOf(turn) + 1);
+  sweep(turn, isRepeated ? 0 : firstItemsMax);
 }
 
 /** Removes hidden rows and timers, and sets `sweepTimer` if more remain. */

@@ -84,8 +84,10 @@ export const hasEffect = ({ effects = {} }: ActorKind, name: string): boolean =>
 
 /** The options that only the effects of workflows have. */
 export interface OwnOptions {
-  /** True if the failure handler is the end of the effect. */
-  readonly hasNoDeadLetter?: boolean;
+  /** True for a step. It leaves no dead letter, and gets no further attempt once its actor is deleted. */
+  readonly isStep?: boolean;
+  /** The log line for a permanent failure. */
+  readonly failureText?: string;
   /** Returns the effect that the handler of this outcome is likely to start. */
   readonly followedBy?: (outcome: EffectOutcome) => string | undefined;
 }
@@ -133,16 +135,18 @@ export function takeEffectStep(
   if (needsCode && !hasEffect(kind, name)) throw handlerMissing(`effect "${name}" of "${kind.name}"`);
 
   const row = turn.get<EffectRow>([stateTable, id]);
+  const { isStep = false } = ownOptionsOf(kind.effects?.[name]);
   if (message.step === 'deliver') deliver(message);
   else if (message.step === 'restart') addEffect(turn, id, name, message.input, message.attempts);
   else if (row === undefined) return null;
+  else if (message.step === 'claim' && isStep && isOfDeletedActor(turn, row)) end(turn, id, row, { result: '' });
   else if (message.step === 'claim') return claim(turn, id, row, newLease(turn, message.node, message.leaseMs));
   else if (message.step === 'retry') {
     if (row.lease?.id === message.leaseId) backOff(turn, id, row, message.delayMs, message.error);
   } else if ('result' in message.outcome || row.lease?.id === message.leaseId) {
     // A result counts even after its lease, because the work is done.
     const delivery = end(turn, id, row, message.outcome);
-    if (ownOptionsOf(kind.effects?.[name]).hasNoDeadLetter === true) turn.deadLetter = null;
+    if (isStep) turn.deadLetter = null;
     if (delivery === null) return null;
     if (message.asNotice) turn.tell({ kind: kind.name, key: turn.key }, delivery);
     else deliver(delivery);
@@ -183,6 +187,8 @@ function backOff(turn: ActorTurn, id: string, row: EffectRow, delayMs: number, e
   turn.setTimer(effectTimerPrefix + id, retryAtMs);
 }
 
+const isOfDeletedActor = (turn: ActorTurn, { generation = 0 }: EffectRow): boolean => generation !== generationOf(turn);
+
 /** Returns null if the actor was deleted after it started the effect. */
 function end(turn: ActorTurn, id: string, row: EffectRow, outcome: EffectOutcome): Delivery | null {
   const { name, attempts } = row;
@@ -196,7 +202,7 @@ function end(turn: ActorTurn, id: string, row: EffectRow, outcome: EffectOutcome
     const notice: EffectMessage = { kind: `effect ${name}`, step: 'restart', id, name, input, attempts };
     turn.deadLetter = { notice, error: outcome.error };
   }
-  if ((row.generation ?? 0) !== generationOf(turn)) {
+  if (isOfDeletedActor(turn, row)) {
     // This may have been the last row of the actor.
     turn.setTimer(sweepTimer, turn.nowMs);
     return null;

@@ -327,9 +327,9 @@ export class EffectRunner {
       reason: error.text,
     };
     if (!error.transient || failures + 1 >= (effect.attemptsMax ?? defaults.attemptsMax)) {
-      if (ownOptionsOf(effect).hasNoDeadLetter !== true)
-        log.error(fields, 'an effect has failed permanently; see "ringpost dead-letters list"');
-      else log.warn(fields, 'a step has failed permanently, and its workflow gets the error');
+      const { isStep, failureText } = ownOptionsOf(effect);
+      const text = failureText ?? 'an effect has failed permanently; see "ringpost dead-letters list"';
+      log[isStep === true ? 'warn' : 'error'](fields, text);
       return null;
     }
 

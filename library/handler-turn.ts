@@ -27,6 +27,7 @@ import {
   turnEnded,
   unknownHandler,
 } from './codes.ts';
+import { deleteMethod, startGeneration } from './deletion.ts';
 import { addEffect, hasEffect } from './effect-rows.ts';
 import { ActorError, actorErrorOf, payloadOf } from './errors.ts';
 import type { ActorKind, EffectTurn, Key, RangeOptions, Row, Schedule, View } from './actor-types.ts';
@@ -34,6 +35,7 @@ import {
   newSchedule,
   payloadTable,
   putSchedule,
+  putTimerPayload,
   type ScheduledTimer,
   scheduledTimer,
   setScheduleMethod,
@@ -74,20 +76,11 @@ export function takeTimerPayload(turn: EngineTurn, storedName: string): Encoded 
   return row?.at(-1) ?? '';
 }
 
-function putTimerPayload(turn: EngineTurn, storedName: string, payload: Encoded): void {
-  if (payload !== '') turn.put([payloadTable, storedName], [payload]);
-}
-
 /** Removes the payload and the schedule of a timer that becomes a dead letter, and returns them. */
 export function takeTimer(turn: EngineTurn, storedName: string): Encoded | ScheduledTimer {
   const scheduled = scheduledTimer(turn, storedName);
   const payload = takeTimerPayload(turn, storedName);
   return scheduled ?? payload;
-}
-
-export function putTakenTimer(turn: EngineTurn, storedName: string, taken: Encoded | ScheduledTimer): void {
-  if (typeof taken === 'object' && 'schedule' in taken) putSchedule(turn, storedName, taken);
-  else putTimerPayload(turn, storedName, taken);
 }
 
 let running: HandlerRun | null = null;
@@ -294,12 +287,11 @@ export class HandlerTurn extends HandlerView implements EffectTurn {
     });
   }
 
-  /** Gives `deletion.ts` the engine's turn. It is static, so that handlers do not see it. */
-  static changeGeneration(turn: HandlerTurn, change: (inner: EngineTurn) => void): void {
-    turn.#run.guard(() => {
-      turn.#spend(0);
-      turn.#run.generation = undefined;
-      change(turn.#turn);
+  [deleteMethod](): void {
+    this.#run.guard(() => {
+      this.#spend(0);
+      this.#run.generation = undefined;
+      startGeneration(this.#turn);
     });
   }
 

@@ -90,3 +90,12 @@ export function repairSchedules(turn: Turn, cursor: string | null): string | und
   }
   return storedName;
 }
+
+export function putTimerPayload(turn: Turn, storedName: string, payload: Encoded): void {
+  if (payload !== '') turn.put([payloadTable, storedName], [payload]);
+}
+
+export function putTakenTimer(turn: Turn, storedName: string, taken: Encoded | ScheduledTimer): void {
+  if (typeof taken === 'object' && 'schedule' in taken) putSchedule(turn, storedName, taken);
+  else putTimerPayload(turn, storedName, taken);
+}

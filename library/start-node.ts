@@ -23,6 +23,7 @@ import { joinIfNew } from './node-joining.ts';
 import { backupWarnings, checkOptions, configSourcesOf, loggerOf } from './node-options.ts';
 import { type NodePlan, type NodeRun, startRun, systemKinds } from './node-run.ts';
 import type { ActorNode, NodeOptions } from './node-types.ts';
+import { forOneNode } from './workflows/define-workflow.ts';
 import type { MetricsListener } from './operations/metrics.ts';
 import { NodeReadiness, readinessByNode } from './readiness.ts';
 
@@ -44,7 +45,7 @@ export async function startNode(options: NodeOptions): Promise<ActorNode> {
       version: string;
     };
     const isTrial = options.runEffects === false;
-    const effectKinds = isTrial ? [] : options.kinds.filter(({ effects }) => effects !== undefined);
+    const effectKinds = isTrial ? [] : options.kinds.filter(({ effects }) => effects !== undefined).map(forOneNode);
     const serveClients =
       options.clients &&
       (await (await import('./remote/listener.ts')).planClients(options.clients, options.kinds, systemClock));

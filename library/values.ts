@@ -20,9 +20,9 @@ const depthMax = 64;
  * @param what names the value in an error, such as `input`
  * @throws {OperationError} `badValue`, `valueTooLarge`
  */
-export function encodeValue(value: unknown, what: string): Encoded {
+export function encodeValue(value: unknown, what: string, levelsMax = depthMax): Encoded {
   if (value === undefined) return '';
-  return new Encoder(what, false).encode(value);
+  return new Encoder(what, false, levelsMax).encode(value);
 }
 
 export function decodeValue(encoded: Encoded): unknown {
@@ -50,13 +50,15 @@ export function canonicalText(encoded: Encoded): string {
 class Encoder {
   readonly #what: string;
   readonly #isSorted: boolean;
+  readonly #levelsMax: number;
   readonly #parents: object[] = [];
   readonly #path: (string | number)[] = [];
   #text = '';
   #chunks: Uint8Array[] | undefined;
   #chunkBytes = 0;
 
-  constructor(what: string, isSorted: boolean) {
+  constructor(what: string, isSorted: boolean, levelsMax = depthMax) {
+    this.#levelsMax = levelsMax;
     this.#what = what;
     this.#isSorted = isSorted;
   }
@@ -85,7 +87,7 @@ class Encoder {
       this.#chunkBytes += value.byteLength;
     } else {
       if (this.#parents.includes(value)) this.#refuse('a circular reference');
-      if (this.#parents.push(value) > depthMax) this.#refuse(`nested more than ${depthMax} levels deep`);
+      if (this.#parents.push(value) > this.#levelsMax) this.#refuse(`nested more than ${this.#levelsMax} levels deep`);
       if (Array.isArray(value)) this.#writeArray(value);
       else this.#writeObject(value as Record<string, unknown>);
       this.#parents.pop();

@@ -127,6 +127,7 @@ function addEntryPoints(tree: Tree, manifest: Manifest): Record<string, unknown>
 function addManual(tree: Tree): void {
   const paths = new Set([firstPage]);
   for (const path of paths) for (const each of namedFiles(path, readSource(path), /\]\(([\w-]+\.md)/g)) paths.add(each);
+  paths.add('docs/reference/runtime-errors.md');
   for (const path of pathsIn('docs/examples')) paths.add(path);
 
   for (const path of paths) {
@@ -135,7 +136,7 @@ function addManual(tree: Tree): void {
       /\[([^[\]]+)\]\(([\w./-]+\.md)(?:#[\w-]+)?\)/g,
       (link, words: string, target: string) => (isShipped(target) ? link : words),
     );
-    tree.write(path, withOwnName(text));
+    tree.write(path, path.endsWith('.md') ? text : withOwnName(text));
   }
 }
 

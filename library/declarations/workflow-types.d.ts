@@ -54,6 +54,8 @@ export interface RunState {
     readonly version: number;
     readonly startedMs: number;
     readonly endedMs?: number;
+    /** True from a cancellation until the run ends. */
+    readonly isCancelling?: boolean;
     /** Why the run has stopped, failed or been cancelled. */
     readonly error?: EffectFailure;
 }
@@ -96,7 +98,7 @@ export interface WorkflowRun<In = Unchecked, Result = unknown, SignalName extend
     state(): Promise<RunState | undefined>;
     /** Lets a stopped run try again. Resolves with false if it was not stopped. */
     resume(): Promise<boolean>;
-    /** Deletes the run, which frees its ID. A run that is running needs `force`, and gets no chance to clean up. */
+    /** Deletes the run, which frees its ID. A run that is running needs `force`, does not clean up, and repeats no step. */
     delete(options?: {
         readonly force?: boolean;
     }): Promise<void>;

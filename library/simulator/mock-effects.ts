@@ -78,7 +78,7 @@ export class MockEffects {
       // Each life of a node has its own executions. A lost result makes the run replay its history.
       const program = programOf(effect);
       if (program !== undefined)
-        return [name, { ...effect, run: advancer(program, (act) => clock.soon(act)) }] as const;
+        return [name, { ...effect, run: advancer(program, clock, (act) => clock.soon(act)) }] as const;
 
       const what = `effect "${name}" of "${kind.name}"`;
       const run: Effect['run'] = async (input, context) => {

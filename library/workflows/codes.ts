@@ -1,10 +1,10 @@
 /** The errors of workflows. */
-import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
+import { type ErrorData, type OperationError, problemOf, refused, tryLater } from '../../runtime/base/errors.ts';
 import { shown } from '../codes.ts';
 
 export const runName = (workflow: string, id: string): string => `run ${shown(id)} of "${workflow}"`;
 
-const retry = 'Then resume the run, or run "ringpost dead-letters retry --all".';
+const retry = 'After the deployment, retry the dead letter of the run.';
 
 export const noSuchRun = (run: string): OperationError =>
   refused('noSuchRun', {
@@ -36,12 +36,13 @@ export const tooManySignals = (run: string): OperationError =>
 export const runCancelled = (run: string, reason: string): OperationError =>
   refused('runCancelled', `The ${run} was cancelled${reason === '' ? '.' : `: ${reason}`}`);
 
-export const runStopped = (reason: string): OperationError => tryLater('runStopped', `The run has stopped. ${reason}`);
+export const runStopped = (code: string, reason: string): OperationError =>
+  tryLater('runStopped', `The run has stopped with ${code}. ${reason}`);
 
 export const historyMismatch = (run: string, at: number, recorded: string, found: string): OperationError =>
   refused('historyMismatch', {
-    problem: `The code no longer matches the ${run}. Its operation ${at} was ${recorded}, but the code now has ${found}.`,
-    fix: `restore the earlier code, or keep it for the earlier flow.version. Use no clock or randomness in the function. ${retry}`,
+    problem: `The replay of the ${run} does not match its history. Operation ${at} was ${recorded}, but the code now has ${found}.`,
+    fix: `if the function uses Date.now() or randomness, move that into a step. If its code has changed, keep the earlier code for the earlier flow.version. ${retry}`,
   });
 
 export const historyTooLong = (run: string, limit: string): OperationError =>
@@ -53,7 +54,14 @@ export const historyTooLong = (run: string, limit: string): OperationError =>
 export const workflowThrew = (run: string, thrown: string): OperationError =>
   refused('workflowThrew', {
     problem: `The function of the ${run} threw ${thrown}.`,
-    fix: `correct it. To fail a run, throw an ActorError. ${retry}`,
+    fix: `correct the function, or let it throw an ActorError to fail the run. ${retry}`,
+  });
+
+/** @param cause the refusal of an operation's argument, or of the result */
+export const flowMisused = (run: string, cause: ErrorData): OperationError =>
+  refused('workflowThrew', {
+    problem: `The function of the ${run} has a mistake. ${problemOf(cause)}`,
+    fix: `${cause.fix ?? 'correct the function.'} ${retry}`,
   });
 
 export const workflowStalled = (run: string): OperationError =>
@@ -61,3 +69,6 @@ export const workflowStalled = (run: string): OperationError =>
     problem: `The function of the ${run} awaits something that is not an operation of its flow.`,
     fix: `move I/O into a step, and wait with flow.sleep. ${retry}`,
   });
+
+export const replaysBusy = (count: number): OperationError =>
+  tryLater('busy', `This node is replaying ${count} long histories. The run continues after them.`);

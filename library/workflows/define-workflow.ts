@@ -1,4 +1,5 @@
 /** Turns the definition of a workflow into an actor kind, whose effects are its steps and the advance of its function. */
+import { systemClock } from '../../runtime/base/clock.ts';
 import { dayMs } from '../../runtime/base/durations.ts';
 import { whenJobsAreDone } from '../../runtime/base/waiting.ts';
 import type { ActorKind, Effect } from '../actor-types.ts';
@@ -19,12 +20,17 @@ const programKey = Symbol.for('ringpost.workflow');
 
 const properties = ['name', 'steps', 'signals', 'version', 'keepMs', 'historyMax', 'run'];
 const optionsMax = { version: 255, keepMs: 100 * 365 * dayMs, historyMax: 100_000 };
-/** An advance does no I/O. Its timeout is short, because a run waits that long for the attempt of a node that has died. */
-const advanceOptions = { timeoutMs: 3_000, backoffMs: 100, backoffMsMax: 10_000, concurrency: 1_000 };
+/** An advance does no I/O, so only load delays it. Its timeout is short, because a run waits that long for the attempt of a node that has died. */
+const advanceOptions = { timeoutMs: 3_000, attemptsMax: 1e9, backoffMs: 100, backoffMsMax: 5_000, concurrency: 1_000 };
 
 /** The function gets the failure of a step. A dead letter could run the step again after the function has undone its work. */
-const ofStep: OwnOptions = { hasNoDeadLetter: true, followedBy: () => advanceEffect };
+const ofStep: OwnOptions = {
+  isStep: true,
+  failureText: 'a step of a workflow has failed permanently',
+  followedBy: () => advanceEffect,
+};
 const ofAdvance: OwnOptions = {
+  failureText: 'a run of a workflow has stopped; see "ringpost dead-letters list"',
   followedBy(outcome) {
     if ('error' in outcome) return undefined;
 
@@ -65,11 +71,19 @@ function kindOf(definition: Definition): ActorKind {
   });
 }
 
+/** Returns the kind with executions of its own, which end with the node that runs it. */
+export function forOneNode(kind: ActorKind): ActorKind {
+  const advance = kind.effects?.[advanceEffect];
+  const program = advance && programOf(advance);
+  if (program === undefined) return kind;
+  return { ...kind, effects: { ...kind.effects, [advanceEffect]: { ...advance, run: lazyAdvancer(program) } } };
+}
+
 /** A client defines the workflow too, and never runs it. */
 function lazyAdvancer(program: Program): Effect['run'] {
   let advance: Promise<Effect['run']> | undefined;
   return async (page, context) => {
-    advance ??= import('./advancer.ts').then(({ advancer }) => advancer(program, whenJobsAreDone));
+    advance ??= import('./advancer.ts').then(({ advancer }) => advancer(program, systemClock, whenJobsAreDone));
     return await (await advance)(page, context);
   };
 }

@@ -7,15 +7,23 @@
  * - An operation that differs from the recorded one fails the advance, before anything is started.
  * - A cancellation is thrown only when no step or call is in flight, and none starts until then. So the function knows what to undo.
  */
-import { errorData } from '../../runtime/base/errors.ts';
+import { errorData, OperationError } from '../../runtime/base/errors.ts';
 import type { ActorKind } from '../actor-types.ts';
 import { requireActor, requireHandler, requireOptions } from '../arguments.ts';
-import { badArgument, shown, unknownHandler } from '../codes.ts';
+import { badArgument, shown } from '../codes.ts';
 import { ActorError, actorErrorOf, failureOf } from '../errors.ts';
 import { applicationError, describeThrown } from '../handler-turn.ts';
 import { decodeValue } from '../values.ts';
 import type { Flow, Signal } from '../workflow-types.ts';
-import { historyMismatch, historyTooLong, runCancelled, runName, workflowStalled, workflowThrew } from './codes.ts';
+import {
+  flowMisused,
+  historyMismatch,
+  historyTooLong,
+  runCancelled,
+  runName,
+  workflowStalled,
+  workflowThrew,
+} from './codes.ts';
 import {
   batchBytesMax,
   type Decision,
@@ -43,11 +51,18 @@ export interface Program {
 /** Calls `resume`, and resolves when all the promise jobs that follow from it have run. */
 export type RunJobs = (resume: () => void) => Promise<void>;
 
+type Settlers = Omit<PromiseWithResolvers<unknown>, 'promise'>;
+
 /** An operation whose promise has not settled. */
-interface Pending extends Omit<PromiseWithResolvers<unknown>, 'promise'> {
+interface Pending extends Settlers {
   readonly operation: NewOperation;
   /** The signals that end it. */
   readonly names: readonly string[];
+}
+
+/** An operation that was not begun, because a cancellation is due. */
+interface Held extends Settlers {
+  readonly begin: (settlers: Settlers) => void;
 }
 
 interface WaitingSignal extends Signal {
@@ -77,7 +92,7 @@ export class Execution {
   readonly #signals: WaitingSignal[] = [];
   #takenSignals: Tally = { count: 0, bytes: 0 };
   /** A cancellation that has not been thrown, and the operations that began since. */
-  #cancel: { readonly number: number; readonly reason: string; readonly held: Pending['reject'][] } | null = null;
+  #cancel: { readonly number: number; readonly reason: string; readonly held: Held[] } | null = null;
   #cancelError: ActorError | null = null;
   #shields = 0;
   #hasStarted = false;
@@ -161,7 +176,7 @@ export class Execution {
   }
 
   #take(event: Exclude<HistoryEvent, { type: 'started' }>, number: number): void {
-    this.#nowMs = Math.max(this.#nowMs, event.atMs);
+    this.#nowMs = event.atMs;
     if (event.type === 'start') this.#start(event.input, event.version);
     else if (event.type === 'cancel') this.#cancel = { number, reason: event.reason, held: [] };
     else if (event.type === 'outcome') this.#settle(event.id, event);
@@ -186,7 +201,7 @@ export class Execution {
 
   #threw(thrown: unknown): void {
     if (this.#ending !== undefined) return;
-    if (!(thrown instanceof ActorError)) return this.#stop(workflowThrew(this.#name, describeThrown(thrown)));
+    if (!(thrown instanceof ActorError)) return this.#stopAfter(thrown);
 
     const error = failureOf(errorData(applicationError(thrown)));
     this.#end({ status: thrown === this.#cancelError ? 'cancelled' : 'failed', error });
@@ -195,6 +210,13 @@ export class Execution {
   #end(ending: Ending): void {
     if (!this.#isRunning) this.#stop(workflowStalled(this.#name));
     this.#ending ??= ending;
+  }
+
+  #stopAfter(thrown: unknown): void {
+    const run = this.#name;
+    this.#stop(
+      thrown instanceof OperationError ? flowMisused(run, thrown.data) : workflowThrew(run, describeThrown(thrown)),
+    );
   }
 
   #stop(fault: Error): void {
@@ -234,26 +256,31 @@ export class Execution {
 
   #throwCancel(): void {
     const { reason, held } = this.#cancel!;
-    const rejects = [...this.#pending.values().map(({ reject }) => reject), ...held];
+    const interrupted = [...this.#pending, ...held];
     this.#cancel = null;
     this.#cancelError = actorErrorOf(runCancelled(this.#name, reason));
     this.#pending.clear();
-    for (const reject of rejects) reject(this.#cancelError);
+    for (const { reject } of interrupted) reject(this.#cancelError);
   }
 
-  /** A mistake in `begin` stops the run instead of being thrown, because the function might catch it and take another course. */
-  #operate(begin: (settlers: Omit<Pending, 'operation' | 'names'>) => void): Promise<never> {
+  #operate(begin: Held['begin']): Promise<never> {
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     // The function may await other operations first.
     promise.catch(() => undefined);
+    this.#beginOrHold({ begin, resolve, reject });
+    return promise as Promise<never>;
+  }
+
+  /** A mistake in `begin` stops the run instead of being thrown, because the function might catch it and take another course. */
+  #beginOrHold(held: Held): void {
+    const { begin, ...settlers } = held;
     try {
       if (!this.#isRunning) this.#stop(workflowStalled(this.#name));
-      else if (this.#holdsOperations) this.#cancel!.held.push(reject);
-      else if (this.#ending === undefined) begin({ resolve, reject });
+      else if (this.#holdsOperations) this.#cancel!.held.push(held);
+      else if (this.#ending === undefined) begin(settlers);
     } catch (error) {
-      this.#stop(workflowThrew(this.#name, describeThrown(error)));
+      this.#stopAfter(error);
     }
-    return promise as Promise<never>;
   }
 
   #begin(describeIt: () => NewOperation, namesOf: () => readonly string[] = () => []): Promise<never> {
@@ -266,13 +293,14 @@ export class Execution {
     });
   }
 
-  #dueMs(what: string, delayMs: number): number {
-    if (typeof delayMs === 'number' && delayMs <= delayMsMax) return Math.ceil(this.#nowMs + Math.max(0, delayMs));
+  #timer(what: string, delayMs: number): NonNullable<NewOperation['timer']> {
+    if (typeof delayMs === 'number' && delayMs <= delayMsMax)
+      return { fromMs: this.#nowMs, delayMs: Math.max(0, delayMs) };
     throw badArgument(what, delayMs, 'a number of milliseconds, up to 100 years');
   }
 
   #flow(version: number): Flow {
-    const { name: workflow, steps, signals } = this.#program;
+    const { steps, signals } = this.#program;
     const call = (type: 'command' | 'query') => (kind: ActorKind, key: string, name: string, input?: unknown) =>
       this.#begin(() => {
         requireActor(anyKind, kind, key);
@@ -285,17 +313,18 @@ export class Execution {
       version,
       step: (name: string, input?: unknown) =>
         this.#begin(() => {
-          if (!steps.includes(name)) throw unknownHandler(workflow, `step ${shown(name)}`, steps);
+          if (!steps.includes(name))
+            throw badArgument('step', name, steps.join(', ') || 'a name from the option steps');
           return { type: 'step', name, ...withInput(input) };
         }),
       sleep: (delayMs: number) =>
-        this.#begin(() => ({ type: 'sleep', name: '', dueMs: this.#dueMs('delay', delayMs) })),
+        this.#begin(() => ({ type: 'sleep', name: '', timer: this.#timer('delay', delayMs) })),
       waitForSignal: (given: string | readonly string[], options: { readonly timeoutMs?: number | undefined } = {}) =>
         this.#begin(
           () => {
             requireOptions(options, ['timeoutMs']);
             const { timeoutMs } = options;
-            const timeout = timeoutMs !== undefined && { dueMs: this.#dueMs('timeoutMs', timeoutMs) };
+            const timeout = timeoutMs !== undefined && { timer: this.#timer('timeoutMs', timeoutMs) };
             return { type: 'signal', name: [given].flat().toSorted().join(', '), ...timeout };
           },
           () => signalNames(given, signals),
@@ -304,6 +333,8 @@ export class Execution {
       query: call('query'),
       withoutCancel: async <Result>(work: () => Promise<Result>): Promise<Result> => {
         this.#shields++;
+        // The work may await them.
+        for (const held of this.#cancel?.held.splice(0) ?? []) this.#beginOrHold(held);
         try {
           return await work();
         } finally {
@@ -333,7 +364,7 @@ function withInput(given: unknown, key = ''): Pick<NewOperation, 'input' | 'dige
 function signalNames(given: string | readonly string[], declared: readonly string[]): readonly string[] {
   const names = [given].flat();
   if (names.length > 0 && names.every((name) => declared.includes(name))) return names;
-  throw badArgument('signal', given, 'names from the option signals of the workflow');
+  throw badArgument('signal', given, declared.join(', ') || 'a name from the option signals');
 }
 
 function describe({ type, name }: Operation): string {

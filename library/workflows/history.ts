@@ -5,8 +5,10 @@
  * rebuild its state by replaying them.
  */
 import { hash } from 'node:crypto';
+import { errorData } from '../../runtime/base/errors.ts';
 import type { EffectFailure } from '../actor-types.ts';
 import { valueTooLarge } from '../codes.ts';
+import { failureOf } from '../errors.ts';
 import { canonicalText, type Encoded, encodedBytes, encodeValue } from '../values.ts';
 import type { RunStatus } from '../workflow-types.ts';
 
@@ -26,7 +28,7 @@ export interface NewOperation extends Operation {
   readonly input?: unknown;
   readonly actor?: { readonly kind: string; readonly key: string };
   /** Absent if the wait has no timeout, or is over already. */
-  readonly dueMs?: number;
+  readonly timer?: { readonly fromMs: number; readonly delayMs: number };
 }
 
 export interface StartedOperation extends Operation {
@@ -82,13 +84,26 @@ export type Advance = Decision | 'unknown' | 'behind';
 /** Bounds each value, and each page and decision beyond its first item. One turn then stays within its limit on writes. */
 export const batchBytesMax: number = 256 * 1024;
 
+/** A page or a decision puts three levels around a value. */
+const valueDepthMax = 60;
+
 export const sizeOf = (value: unknown): number => encodedBytes(encodeValue(value, 'value'));
 
 /** @throws {OperationError} `badValue`, `valueTooLarge` */
 export function encodeForHistory(value: unknown, what: string): Encoded {
-  const encoded = encodeValue(value, what);
+  const encoded = encodeValue(value, what, valueDepthMax);
   if (encodedBytes(encoded) > batchBytesMax) throw valueTooLarge(`${what} in a workflow`, '256 KiB');
   return encoded;
+}
+
+/** Returns the value, or the reason why a history cannot hold it. */
+export function outcomeOf(value: unknown, what: string): Outcome {
+  try {
+    encodeForHistory(value, what);
+    return { value };
+  } catch (error) {
+    return { error: failureOf(errorData(error)) };
+  }
 }
 
 export const digestOf = (input: Encoded, key = ''): string =>

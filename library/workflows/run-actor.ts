@@ -5,17 +5,18 @@
  *
  *     'head'            the state
  *     'outcome'         the result or the error
- *     ['history', n]    an event; the numbers rise through all runs that use this ID
+ *     ['history', n]    an event; the numbers keep rising when the run continues
  *     'sweep'           the numbers of the events that are being deleted
  *
  * Guarantees: at most one advance counts at a time, and its decision is stored in the turn that starts its operations. So each operation
  * starts once. An advance that fails stops the run and becomes a dead letter. It changes nothing else.
  */
-import { errorData, type OperationError } from '../../runtime/base/errors.ts';
+import type { OperationError } from '../../runtime/base/errors.ts';
 import { callMethod, earliestMsField } from '../actor-calls.ts';
 import type { ActorKind, EffectFailure, Turn, View } from '../actor-types.ts';
 import { badArgument } from '../codes.ts';
-import { actorErrorOf, failureOf } from '../errors.ts';
+import { deleteActor } from '../deletion.ts';
+import { actorErrorOf } from '../errors.ts';
 import type { HandlerTurn } from '../handler-turn.ts';
 import type { RunState, RunStatus } from '../workflow-types.ts';
 import { noSuchRun, runEnded, runExists, runName, runStillRunning, tooManySignals } from './codes.ts';
@@ -31,6 +32,7 @@ import {
   type NewEvent,
   type NewOperation,
   type Outcome,
+  outcomeOf,
   type Page,
   sizeOf,
   type StartedOperation,
@@ -95,7 +97,9 @@ export function runHandlers(rules: RunRules): Omit<ActorKind, 'name'> {
     },
     timer: (turn, name) => runOf(turn).timerFired(name),
     results: {
-      ...forSteps((turn: Turn, value: unknown, _input: unknown, id: string) => runOf(turn).addResult(id, value)),
+      ...forSteps((turn: Turn, value: unknown, _input: unknown, id: string) =>
+        runOf(turn).addOutcome(id, outcomeOf(value, 'result of a step')),
+      ),
       [advanceEffect]: (turn: Turn, advance: Advance, page, id) => runOf(turn).advanced(id, page as Page, advance),
     },
     failures: {
@@ -112,7 +116,8 @@ function stateOf(view: View, withResult: boolean): (RunState & { readonly result
   if (head === undefined) return undefined;
 
   const { status, version, startedMs, endedMs } = head;
-  const state = { id: view.key, status, version, startedMs, ...(endedMs !== undefined && { endedMs }) };
+  const progress = endedMs === undefined ? head.isCancelled && { isCancelling: true } : { endedMs };
+  const state = { id: view.key, status, version, startedMs, ...progress };
   if (status === 'running' || (status === 'completed' && !withResult)) return state;
 
   const outcome = view.get<Outcome>('outcome')!;
@@ -158,8 +163,7 @@ class Run {
       return false;
     }
 
-    const next = this.#turn.get<[number, number]>('sweep')?.[1] ?? 0;
-    const head: Head = { status: 'running', inputDigest, startedMs: this.#turn.nowMs, ...this.#emptyHistory(next) };
+    const head: Head = { status: 'running', inputDigest, startedMs: this.#turn.nowMs, ...this.#emptyHistory(0) };
     this.#add(head, { type: 'start', input, version: head.version });
     return true;
   }
@@ -194,24 +198,23 @@ class Run {
     return true;
   }
 
+  /** Also replaces the advance of a running run, because an operator may have cancelled it. */
   resume(): boolean {
     const head = this.#head;
     if (head === undefined) throw refusal(noSuchRun(this.#name));
-    if (head.status !== 'stopped') return false;
+    if (head.endedMs !== undefined || head.advancing === null) return false;
 
+    const wasStopped = head.status === 'stopped';
     this.#goOn(head, head.first, null);
     this.#advance(head);
-    return true;
+    return wasStopped;
   }
 
   delete(isForced = false): void {
     if (this.#head === undefined) return;
     if (this.#head.status === 'running' && !isForced) throw refusal(runStillRunning(this.#name));
 
-    this.#turn.delete('head');
-    this.#turn.delete('outcome');
-    this.#turn.clearTimer('expiry');
-    this.#sweep(this.#head.first, this.#head.next);
+    deleteActor(this.#turn);
   }
 
   timerFired(name: string): void {
@@ -223,16 +226,6 @@ class Run {
     const dueMs = this.#head!.endedMs! + this.#rules.keepMs;
     if (turn[earliestMsField] >= dueMs) this.delete();
     else turn.setTimer('expiry', Math.max(dueMs, turn.nowMs + Math.min(this.#rules.keepMs, expiryRetryMs)));
-  }
-
-  addResult(id: string, value: unknown): void {
-    let outcome: Outcome = { value };
-    try {
-      encodeForHistory(value, 'result of a step');
-    } catch (error) {
-      outcome = { error: failureOf(errorData(error)) };
-    }
-    this.addOutcome(id, outcome);
   }
 
   addOutcome(id: string, outcome: Outcome): void {
@@ -274,7 +267,7 @@ class Run {
     this.#append(head, { type: 'started', operations: operations.map((each) => this.#begin(each)), cleared });
   }
 
-  #begin({ input, actor, dueMs, ...operation }: NewOperation): StartedOperation {
+  #begin({ input, actor, timer, ...operation }: NewOperation): StartedOperation {
     const turn = this.#turn;
     const { type, name } = operation;
     if (type === 'step') return { ...operation, id: turn.effect(name, input) };
@@ -282,10 +275,11 @@ class Run {
       const handler = name.slice(actor!.kind.length + 1);
       return { ...operation, id: turn[callMethod]({ ...actor!, role: type, name: handler, input }) };
     }
-    if (dueMs === undefined) return operation;
+    if (timer === undefined) return operation;
 
     const id = turn.newId();
-    turn.setTimer(id, Math.max(dueMs, turn.nowMs));
+    // The event from which the delay counts may have been stored while a clock was ahead.
+    turn.setTimer(id, Math.max(turn.nowMs, Math.min(timer.fromMs, turn.nowMs) + timer.delayMs));
     return { ...operation, id };
   }
 

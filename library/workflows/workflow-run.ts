@@ -29,7 +29,7 @@ export function workflowRun<In, Result, Steps extends Effects, SignalName extend
         if (state.error === undefined) continue;
 
         const { code, message, data } = state.error;
-        throw state.status === 'stopped' ? runStopped(message) : new ActorError(code, message, { data });
+        throw state.status === 'stopped' ? runStopped(code, message) : new ActorError(code, message, { data });
       }
     } catch (error) {
       throw actorErrorOf(error);

@@ -135,6 +135,10 @@ const otherPaths: Readonly<Record<string, MainPath>> = {
   ),
   'sending from the webmail': inPeers('browser/webmail', 'a new message has what was typed, pasted and attached'),
   'the files of the npm package': inProcess('bin/package', 'package: the packed sources run below node_modules'),
+  'workflows of the runtime': inProcess(
+    'library/workflows',
+    'each order is charged once, and shipped or refunded once, through a kill and a partition',
+  ),
   'the Debian package': inPeers('packages', 'it runs as its own user, and accepts mail on port 25'),
   SMTP: inProcess('delivery', 'swaks delivers over STARTTLS'),
   submission: inProcess('submission', 'swaks sends with AUTH'),

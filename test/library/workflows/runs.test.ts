@@ -25,7 +25,7 @@ const till = defineActor({
       return 'added';
     },
   },
-  queries: { cents: (view) => view.get<number>('cents') ?? 0 },
+  queries: { cents: (view) => view.get<number>('cents') ?? 0, large: () => 'x'.repeat(300_000) },
 });
 
 /** The step `work` returns its input. For a text that starts with `held`, it waits for `release`. */
@@ -36,6 +36,7 @@ async function worldOf(first: Run, options: { historyMax?: number; keepMs?: numb
   const work = async (input: any) => {
     done.push(input);
     if (String(input).startsWith('held')) await new Promise<void>((resolve) => held.set(input, resolve));
+    if (input === 'failing') throw new Error('The service is down.');
     if (input === 'refused') throw new ActorError('no', 'Refused.', { data: 7 });
     return input === 'large' ? 'x'.repeat(300_000) : input;
   };
@@ -53,7 +54,7 @@ async function worldOf(first: Run, options: { historyMax?: number; keepMs?: numb
   const random = new Dice('workflows');
   const world = await actorWorld([workflow, till], { random });
   const effects: any = workflow.effects;
-  const newAdvancer = () => advancer(programOf(effects.workflow)!, whenJobsAreDone);
+  const newAdvancer = () => advancer(programOf(effects.workflow)!, world.clock, whenJobsAreDone);
   let advance = newAdvancer();
   let advances = 0;
   const counted = (page: any, context: any) => {
@@ -131,6 +132,9 @@ void test('a run that does not exist, and a signal that it does not have, are re
   await assert.rejects(world.call(world.run.start('x'.repeat(300_000))), { code: 'valueTooLarge' });
   await world.call(world.run.start(null));
   await assert.rejects(world.call(world.run.signal('c' as 'a')), { code: 'badArgument', message: /use a, b/ });
+  const deep = JSON.parse('['.repeat(61) + ']'.repeat(61));
+  await assert.rejects(world.call(world.run.signal('a', deep)), { code: 'badValue' });
+  await world.call(world.run.signal('a', deep[0]));
   await assert.rejects(world.call(world.run.delete()), { code: 'runStillRunning' });
   await assert.rejects(world.call(world.run.result({ signal: AbortSignal.abort() })), { name: 'AbortError' });
 });
@@ -172,13 +176,14 @@ void test('a call runs a command once, and a refused one changes nothing', async
   const world = await worldOf(async (flow) => [
     await flow.ask(till, 't', 'add', 5),
     await flow.ask(till, 't', 'add', -3).catch(({ code, data }) => [code, data]),
+    await flow.query(till, 't', 'large').catch(({ code }) => code),
     await flow.waitForSignal('a').then(() => flow.query(till, 't', 'cents')),
   ]);
   await world.call(world.run.start(null));
   world.deploy();
   await world.call(world.run.signal('a'));
 
-  assert.deepEqual(await world.result(), ['added', ['negative', -3], 5]);
+  assert.deepEqual(await world.result(), ['added', ['negative', -3], 'valueTooLarge', 5]);
 });
 
 void test('a cancellation waits for the steps in flight, starts no other, and is thrown once', async () => {
@@ -198,6 +203,7 @@ void test('a cancellation waits for the steps in flight, starts no other, and is
   });
   await world.call(world.run.start(null));
   assert.equal(await world.call(world.run.cancel('Out of stock.')), true);
+  assert.equal((await world.state()).isCancelling, true);
   await world.release('held 2');
   await world.release('held 1');
   assert.equal(await world.call(world.run.cancel()), false);
@@ -227,6 +233,62 @@ void test('withoutCancel holds a cancellation back, also across continueWith', a
   assert.deepEqual(world.done, ['protected']);
 });
 
+void test('withoutCancel can await a branch that a cancellation has held back', async () => {
+  const world = await worldOf(async (flow) => {
+    const branches = [
+      flow.step('work', 'held first').then(() => flow.step('work', 'second')),
+      flow.step('work', 'held failing').then(() => flow.step('work', 'large')),
+    ];
+    await Promise.race([branches[0], flow.step('work', 'held other')]);
+    await flow.withoutCancel(() => Promise.allSettled(branches));
+    return 'undone';
+  });
+  await world.call(world.run.start(null));
+  await world.call(world.run.cancel());
+  for (const step of ['held first', 'held other', 'held failing']) await world.release(step);
+
+  assert.equal(await world.result(), 'undone');
+  assert.deepEqual(world.done.slice(3), ['second', 'large']);
+});
+
+void test('a delay counts from the latest event, also after a clock was ahead', async () => {
+  const sleeper = defineWorkflow({
+    name: 'a',
+    signals: ['a'],
+    run: (flow) => flow.waitForSignal('a').then(() => flow.sleep(5)),
+  });
+  const advance = advancer(programOf(sleeper.effects!['workflow']!)!, { monotonicMs: () => 0 }, whenJobsAreDone);
+  const events = [
+    { type: 'start', version: 1, atMs: 9_000 },
+    { type: 'signal', name: 'a', atMs: 1_000 },
+  ] as const;
+  const decision: any = await advance({ previous: null, from: 0, events, bytes: 0, isLast: true }, {
+    idempotencyKey: 'a',
+  } as never);
+  assert.deepEqual(decision.operations[1].timer, { fromMs: 1_000, delayMs: 5 });
+});
+
+void test('long replays take turns instead of evicting each other', async () => {
+  const clock = { nowMs: 0, monotonicMs: () => clock.nowMs };
+  const waiter = defineWorkflow({ name: 'a', run: (flow) => flow.sleep(5) });
+  const advance = advancer(programOf(waiter.effects!['workflow']!)!, clock, whenJobsAreDone);
+  const page = (id: string, previous: string | null, isLast = false) => {
+    const events = previous === null ? ([{ type: 'start', version: 1, atMs: 0 }] as const) : [];
+    return advance({ previous, from: 0, events, bytes: 2 ** 24, isLast }, {
+      idempotencyKey: id,
+      actorKey: id,
+    } as never);
+  };
+
+  const firstPages = await Promise.allSettled(Array.from({ length: 17 }, (_, at) => page(`${at}`, null)));
+  assert.equal(firstPages.filter(({ status }) => status === 'rejected').length, 1);
+  assert.equal(typeof (await page('0 again', '0', true)), 'object');
+  assert.equal(await page('16', null), 'behind');
+  await assert.rejects(page('17', null), { code: 'busy' });
+  clock.nowMs += 11_000;
+  assert.equal(await page('17', null), 'behind');
+});
+
 const twoSteps: Run = async (flow) => {
   await flow.step('work', 1);
   await flow.waitForSignal('a');
@@ -237,7 +299,11 @@ const changes: Record<string, [Run, string, RegExp]> = {
   'another input': [(flow) => flow.step('work', 2), 'historyMismatch', /another input/],
   'a removed wait': [(flow) => flow.step('work', 1), 'historyMismatch', /2 was a wait for "a".*none there/],
   'a bug': [async () => (null as any).x, 'workflowThrew', /TypeError/],
-  'a caught misuse': [(flow) => flow.step('wrok').catch(() => 1), 'workflowThrew', /has no step "wrok"/],
+  'a caught misuse': [
+    (flow) => flow.step('wrok').catch(() => 1),
+    'workflowThrew',
+    /Invalid step: "wrok". Fix: use work, other/,
+  ],
   'a foreign promise': [() => new Promise(() => undefined), 'historyMismatch', /none there/],
 };
 for (const [name, [changed, code, message]] of Object.entries(changes)) {
@@ -331,6 +397,16 @@ void test('a step of a deleted run has no effect on the next run with its ID', a
 
   await world.release('held 2');
   assert.equal(await world.result(), 'held 2');
+});
+
+void test('a step of a deleted run gets no further attempt, and nothing is left', async () => {
+  const world = await worldOf((flow) => Promise.all([flow.step('work', 'failing'), flow.sleep(86_400_000)]));
+  await world.call(world.run.start(null));
+  await world.call(world.run.delete({ force: true }));
+  await world.pass(1_000, 10);
+
+  assert.deepEqual(world.done, ['failing']);
+  assert.deepEqual([world.countRows(keyspace.state), world.countRows(keyspace.timerName)], [0, 0]);
 });
 
 void test('a mistake in a definition names the fix', () => {

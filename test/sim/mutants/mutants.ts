@@ -19,6 +19,7 @@ import { sieveMutants } from './sieve-mutants.ts';
 import { snapshotMutants } from './snapshot-mutants.ts';
 import { statusMutants } from './status-mutants.ts';
 import { tieringMutants } from './tiering-mutants.ts';
+import { workflowMutants } from './workflow-mutants.ts';
 import { clockMutants } from './clock-mutants.ts';
 
 export interface Edit {
@@ -483,6 +484,7 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
     seenAs: /the leader compresses the new rows/,
     edits: [{ file: 'cluster/replication/log/stored-ops.ts', find: '? [value!] : value', put: '? value : value' }],
   },
+  ...workflowMutants,
   ...membershipMutants,
   ...promotionMutants,
   ...outboundMutants,
