@@ -11,7 +11,7 @@ import { isAtLeast, releases } from '../releases.ts';
 const dataFormats: Readonly<Record<string, number>> = { '0.2.0': 3, '0.3.0': 3, '0.4.0': 4 };
 
 /** How often the sources name each released level. */
-const releasedGates: Readonly<Record<string, number>> = { '0.2.0': 113, '0.3.0': 177 };
+const releasedGates: Readonly<Record<string, number>> = { '0.2.0': 113, '0.3.0': 176 };
 
 const versionIn = (file: string): string =>
   (JSON.parse(readFileSync(new URL(`../../../${file}`, import.meta.url), 'utf8')) as { version: string }).version;

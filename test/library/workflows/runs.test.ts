@@ -61,7 +61,7 @@ async function worldOf(first: Run, options: { historyMax?: number; keepMs?: numb
     advances++;
     return advance(page, context);
   };
-  new EffectRunner({
+  const runner = new EffectRunner({
     ...world,
     kinds: [{ ...workflow, effects: { ...effects, workflow: { ...effects.workflow, run: counted } } }],
     node: nodeId('n1'),
@@ -92,6 +92,7 @@ async function worldOf(first: Run, options: { historyMax?: number; keepMs?: numb
   const run = workflowRun(world, workflow, 'r');
   return {
     ...world,
+    runner,
     done,
     code,
     call,

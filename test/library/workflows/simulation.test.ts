@@ -105,7 +105,7 @@ const collector = defineWorkflow({
 
       taken.push(value);
       const first = await Promise.race([flow.step('echo', 'a'), flow.step('echo', 'b'), flow.sleep(50)]);
-      await flow.step('echo', `${first} came first`);
+      await flow.step('echo', `${first ?? 'the timer'} came first`);
     }
     return await flow.continueWith(taken);
   },

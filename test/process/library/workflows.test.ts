@@ -38,7 +38,7 @@ async function startServices(t: TestContext, ledger: OrderLedger): Promise<void>
 
 async function startCluster(t: TestContext) {
   const links: { from: number; to: number; proxy: MeshProxy }[] = [];
-  atEnd(t, async () => void (await Promise.all(links.map(async ({ proxy }) => await proxy.close()))));
+  atEnd(t, () => links.forEach(({ proxy }) => proxy.close()));
   const programs = await startActorCluster(child, tempDir(t), 3, async (from, meshPorts) => {
     const dials = [];
     for (const [to, targetPort] of meshPorts.entries()) {
