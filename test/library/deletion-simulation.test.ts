@@ -5,6 +5,7 @@
  * - Every timer and effect since the last deletion has its outcome, and every effect runs, deleted or not.
  * - A repeated command changes nothing, and a list has exactly the actors that the model has.
  */
+// Tier: heavy
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ActorError, listActors } from '../../library/runtime.ts';

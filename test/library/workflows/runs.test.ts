@@ -1,13 +1,13 @@
 /** Workflows on one engine with a fake clock. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { EffectRunner } from '../../../library/effect-runner.ts';
 import { ActorError, defineActor, defineWorkflow, type Flow, workflowRun } from '../../../library/runtime.ts';
 import { Dice } from '../../../library/simulator/random.ts';
 import { advancer } from '../../../library/workflows/advancer.ts';
 import { programOf } from '../../../library/workflows/define-workflow.ts';
 import { listDeadLetters } from '../../../runtime/actor/dead-letters.ts';
+import { systemClock } from '../../../runtime/base/clock.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { whenJobsAreDone } from '../../../runtime/base/waiting.ts';
 import { keyspace } from '../../../runtime/store/keys.ts';
@@ -15,6 +15,8 @@ import { shardCount } from '../../support/engine-world.ts';
 import { actorWorld } from '../actor-world.ts';
 
 type Run = (flow: Flow<any, 'a' | 'b'>, input: any) => Promise<unknown>;
+
+const nextTurn = (): Promise<void> => new Promise((resolve) => systemClock.soon(resolve));
 
 const till = defineActor({
   name: 'till',

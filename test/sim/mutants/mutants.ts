@@ -128,8 +128,8 @@ export const mutants: readonly (Mutant | TestedMutant | ScenarioMutant)[] = [
     edits: [
       {
         file: 'cluster/replication/host.ts',
-        find: 'const payload = payloadOf(writeSet);',
-        put: 'const payload = payloadOf(writeSet);\n    this.#o.store.apply(writeSet.rows);',
+        find: 'const inline = payload.inlineBytes(',
+        put: 'this.#o.store.apply(writeSet.rows);\n    const inline = payload.inlineBytes(',
       },
     ],
   },
