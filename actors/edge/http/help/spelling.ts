@@ -54,7 +54,12 @@ function isTypoOf(typed: string, word: string): boolean {
 export function respell(word: string, vocabulary: Vocabulary): string[] {
   const { stems, topics } = vocabulary;
   const stem = stemOf(word);
-  if (stems.has(stem) || !/^[a-z_-]+$/.test(word)) return [word];
+  if (stems.has(stem)) return [word];
+
+  // The version in the name of a program, as in `getmail6`.
+  const name = word.replace(/(?<=^[a-z]{4,})\d$/, '');
+  if (topics.has(stemOf(name))) return [name];
+  if (!/^[a-z_-]+$/.test(word)) return [word];
 
   const pieces = word.split(/[_-]/);
   if (pieces.length > 1) return pieces.flatMap((piece) => respell(piece, vocabulary));
