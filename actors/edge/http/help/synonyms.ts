@@ -3,7 +3,7 @@
  * Words that lead to only one section belong in `keywords.ts`.
  *
  * A typed phrase has at most four words, and no article or pronoun. Other forms of a word need no entry, unless they are irregular.
- * A hyphen counts as a space.
+ * A hyphen counts as a space, and every negation is typed as "not".
  */
 export const synonyms: Readonly<Record<string, string>> = {
   // Verbs
@@ -19,23 +19,29 @@ export const synonyms: Readonly<Record<string, string>> = {
   'check, verify': 'verify, validate',
   'see, view, read': 'see, view',
   allow: 'safe, unblock, permit',
-  'allow list, allow a sender, allow the sender, trusted network': 'whitelist, allowlist, safelist',
-  block: 'blacklist, blocklist, denylist, ban',
-  'not work, find out why, cannot': "not working, does not work, doesn't work, stopped working, broken",
+  'allow list, allow a sender, allow the sender, trusted network': 'whitelist, allowlist, safelist, white list',
+  block: 'blacklist, blocklist, denylist, ban, black list, deny list',
+  'not work, find out why, cannot': 'not working, broken',
   'time out, timeout': 'timeout, timed out',
-  cannot: "can't, cant, can not, unable, not able, not possible, won't",
-  export: 'download, dump',
+  'cannot, fail': 'not',
+  not: 'no',
+  'cannot, error': 'fail, failure',
+  fail: 'error',
+  export: 'download, dump, extract',
+  'see, view, show': 'display, visible, appear',
+  'notify, alert': 'inform, warn',
   forgot: 'forget, forgotten',
-  install: 'deploy, installation',
+  install: 'deploy, deployment, installation, installer',
   require: 'force, enforce, mandatory',
   send: 'sent',
   undo: 'revert, accidentally, accident',
 
   // Accounts and signing in
   'account, user': 'account, user, employee, staff, person, people, mailbox',
-  administrator: 'admin',
+  'admin, operator': 'admin, administrator',
+  password: 'pwd, passwd, credentials',
   alias: 'second address, second email, alternate email, proxy address, additional address, nickname',
-  'catch-all': "catchall, catch all, wildcard, nonexistent, non-existent, doesn't exist, not exist, unknown recipient",
+  'catch-all': 'catchall, catch all, wildcard, nonexistent, non-existent, not exist',
   colleague: 'coworker, co-worker, teammate',
   console:
     'admin panel, control panel, control center, admin center, admin ui, admin interface, web ui, gui, dashboard',
@@ -49,23 +55,25 @@ export const synonyms: Readonly<Record<string, string>> = {
     'mailbox size, mailbox full, mailbox limit, storage limit, over quota, quota exceeded, more space, more storage',
   rename: 'change address, change email address, change username, name change, surname, last name, primary address',
   'second factor':
-    '2fa, mfa, tfa, totp, otp, two-factor, two-factor authentication, multi-factor authentication, two-step, two-step verification, multi-factor, authenticator, authenticator app',
+    '2fa, mfa, tfa, totp, otp, 2-factor, 2-step, two-factor, two-factor authentication, multi-factor authentication, two-step, two-step verification, multi-factor, authenticator, authenticator app',
   'app password': 'application-specific password, app-specific password, application password',
   'shared mailbox': 'delegate, delegation, public folder, full access, shared inbox, team inbox, collaborative inbox',
   'send as': 'send as, send on behalf, send from, send with alias, send using alias, from address, sender identity',
   'sign in, log in, login': 'sign in, log in, login, logon, auth',
+  'sign out, log out, logged out, logout': 'sign out, log out, logout, logoff',
   'log in, password': 'authenticate, authentication',
   'without a login':
     'unauthenticated, without authentication, without auth, no authentication, no auth, without password, anonymous',
-  'single sign-on, openid connect': 'sso, saml, oidc, idp, authelia',
+  'single sign-on, openid connect': 'sso, saml, oidc, idp, authelia, openid',
 
   // Reading and writing
-  'mail, message': 'mail, message, email, e-mail, item',
+  'mail, message': 'mail, message, email, e-mail, item, letter',
   'mail client': 'outlook, thunderbird, apple mail, mail app, email client',
   offline: 'without internet, no internet',
   'openpgp, end-to-end': 'pgp, gpg, e2e',
   'picture, logo': 'image, photo',
   'send later, scheduled': 'schedule, delay sending, delayed send, delay delivery',
+  folder: 'subfolder, imap directory',
   'thread, conversation': 'thread, conversation',
   'vacation reply':
     'auto reply, autoreply, automatic reply, autoresponder, auto responder, out of office, ooo, away message',
@@ -78,13 +86,12 @@ export const synonyms: Readonly<Record<string, string>> = {
 
   // Mail flow
   'find a message': 'message trace, message tracking, track message',
-  'incoming, receive': 'inbound, incoming',
-  'outgoing, outbound': 'outbound, outgoing',
-  'external, outside, anyone': 'external, outside',
-  'missing, never arrived':
-    "never arrived, not arrived, not arriving, not received, not receiving, didn't arrive, not getting, not delivered",
-  'missing, nothing arrives':
-    "don't receive, doesn't receive, didn't receive, can't receive, cannot receive, unable to receive, not able to receive",
+  'incoming, receive': 'inbound, incoming, ingoing, reception',
+  incoming: 'receive',
+  'outgoing, outbound': 'outbound, outgoing, outcoming',
+  'external, outside, anyone': 'external, outside, internet',
+  'missing, never arrived, cannot receive': 'not arrive, not getting, not coming, not delivered',
+  'cannot send': 'not getting sent, not getting send, not being sent, not going out',
   missing: 'disappeared, vanished',
   'moderator, moderate, held': 'approval, approve, moderation',
   'queue, retry': 'flush, mailq, postqueue, postsuper, stuck',
@@ -96,7 +103,8 @@ export const synonyms: Readonly<Record<string, string>> = {
   'deferred, slow': 'delayed, late',
   bounce: 'ndr, non delivery report, undeliverable, bounceback, mailer-daemon',
   large: 'big, huge',
-  limit: 'max, maximum, cap',
+  limit: 'max, maximum, cap, limitation, restriction',
+  'forward, redirect': 'forward, forwarder, redirect',
   'resend, retry': 'resend, redeliver',
 
   // Spam and compliance
@@ -121,19 +129,20 @@ export const synonyms: Readonly<Record<string, string>> = {
   guest: 'attendee, participant',
   ics: 'ical, icalendar, webcal',
   publish: 'publication',
-  invitation: 'invite, meeting request',
+  'invitation, invite': 'invite, invitation, meeting request',
   repeat: 'recurring, recurrence, series',
   sync: 'synchronize, synchronise, synchronization',
 
   // Servers
   'server, node, machine': 'server, mail server, email server, mailserver, vps, vm, instance, machine, installation',
   'certificate, tls': 'ssl, cert, starttls',
+  'configuration, setting': 'config, conf, preference',
   'container, docker': 'docker, podman, docker-compose',
   'dead, down': 'died, crashed',
   'move from, move in': 'migrate, migration, imapsync, sync job, switch from',
   'reverse proxy, nginx': 'reverse proxy, traefik, caddy, apache',
   'back up, backup': 'back up, backup',
-  'command line': 'cli, terminal, ssh',
+  'command line': 'cli, commandline, terminal, ssh',
   "acme, let's encrypt": 'letsencrypt, lets encrypt, certbot',
   logs: 'log file, logfile, maillog, mail.log',
   'maintenance, restart': 'reboot, patch',
@@ -145,6 +154,7 @@ export const synonyms: Readonly<Record<string, string>> = {
   'store, data': 'database, db',
   kubernetes: 'k8s, k3s, helm',
   memory: 'ram',
+  'slow, performance': 'slow, sluggish, lag, speed up',
   microsoft: 'exchange, office 365, o365, m365',
   move: 'transfer',
   organisation: 'organization',
