@@ -81,7 +81,7 @@ export const policyKeywords = {
       disable SPF check, disable DMARC check, verify DKIM of incoming mail`,
     'find-out-why-a-message-failed': `incoming rejected by DMARC policy, SPF fail, softfail, dkim=fail, permerror,
       temperror, cannot find your hostname, SPF check fails, DMARC fails, DKIM verification fails, client host rejected,
-      Authentication-Results, sender without reverse DNS`,
+      Authentication-Results, sender without reverse DNS, spoofed domain reaches inbox`,
     'let-other-servers-send-as-your-domain': `spoofed mail from own domain, spam from myself, contact form rejected,
       third-party sender, spoofing, spammers use my address, mail from my own address, forged local sender, extortion,
       someone sends as my domain, backscatter`,
