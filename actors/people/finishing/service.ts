@@ -3,6 +3,7 @@ import { runAnnounced } from '../../../runtime/actor/announced-work.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
+import { mapBounded } from '../../../runtime/base/map-bounded.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { Core } from '../../../runtime/node/core.ts';
 import type { Service } from '../../../runtime/node/service.ts';
@@ -27,6 +28,9 @@ interface ServiceParts {
   readonly log: Pick<Logger, 'warn'>;
 }
 
+/** An import or a directory sync runs this many changes at once, and a node that dies leaves them all. They share no address. */
+const changesAtOnceMax = 64;
+
 const options = { principal: { kind: 'node', id: changeList.kind } } as const;
 
 export function changeService(
@@ -44,11 +48,11 @@ export function changeService(
 
   const finishAll = async (): Promise<void> => {
     await api.ask(changeList, { kind: 'noteStart', holder }, options);
-    for (const change of await list()) {
-      if (change.state !== 'interrupted') continue;
+    const interrupted = (await list()).filter(({ state }) => state === 'interrupted');
+    await mapBounded(interrupted, changesAtOnceMax, async (change) => {
       const { finishChange } = await import('./finish.ts');
       await finishChange({ ...(await loadContext(api)), ...options }, change, holder).catch(failed);
-    }
+    });
     stuck = (await list()).filter((change) => isFailing(change) || isHalted(change)).length;
   };
 

@@ -23,8 +23,8 @@ export const accountsMutants: readonly ScenarioMutant[] = [
     edits: [
       {
         file: 'actors/people/finishing/service.ts',
-        find: "if (change.state !== 'interrupted') continue;",
-        put: 'continue;',
+        find: "({ state }) => state === 'interrupted'",
+        put: '() => false',
       },
     ],
   },

@@ -105,6 +105,29 @@ void test('a second change waits for the lease of a dead node, and then finishes
   assert.deepEqual([await states(), await run('address list')], [[], []]);
 });
 
+void test('a slow cluster finishes the many changes of a dead node within a minute', async (t) => {
+  const { office, run, replace, changes } = await open(t, { nodes: 3 });
+  const count = 64;
+  let begun = 0;
+  replace('reserve', async () => (++begun === count ? office.crash('n1') : new Promise(() => {})));
+  for (const node of ['n2', 'n3']) {
+    const { core } = office.node(node).context;
+    const real = core.ask.bind(core);
+    t.mock.method(core, 'ask', async (ref: any, command: any, given: any) => {
+      if (command.kind === 'takeOver') await sleep(office.clock, 2_000);
+      return await real(ref, command, given);
+    });
+  }
+
+  await Promise.allSettled(Array.from({ length: count }, (_, at) => run(`account add user${at}@a.example`, 'n1')));
+  await sleep(office.clock, 10_000);
+  assert.equal((await changes()).length, count);
+
+  // `office.pass` would wait for the work that has begun.
+  await sleep(office.clock, minuteMs - 10_000);
+  assert.deepEqual(await changes(), []);
+});
+
 void test('a holder keeps its lease through a step of the clock, and writes nothing once it has lost it', async (t) => {
   const { office, run, contextOf, replace } = await open(t);
   const { accountId } = await run(`account show ${ann}`);
