@@ -77,7 +77,8 @@ export function createAgent(url: URL, proxy: URL | null, options: AgentOptions):
     connect(args)
       .then((socket) => {
         tunnel = socket;
-        return url.protocol === 'https:' ? startTls({ ...args, socket } as ClientRequestArgs)! : socket;
+        if (url.protocol !== 'https:') return socket;
+        return startTls({ ...args, socket: stillConnecting(socket) } as ClientRequestArgs)!;
       })
       .then(
         (stream) => done?.(null, stream),
@@ -85,6 +86,18 @@ export function createAgent(url: URL, proxy: URL | null, options: AgentOptions):
       );
   };
   return agent;
+}
+
+/**
+ * Node fails a request whose new socket is connected and has unread bytes. A handshake that started at once could be answered before
+ * that check. So the tunnel counts as connecting until the request has its socket, and TLS waits as it does for a direct connection.
+ */
+function stillConnecting(tunnel: Socket): Socket {
+  setImmediate(() => {
+    Object.assign(tunnel, { connecting: false });
+    if (!tunnel.destroyed) tunnel.emit('connect');
+  });
+  return Object.assign(tunnel, { connecting: true });
 }
 
 const systemAddresses = async (host: string): Promise<string[]> =>

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer, type RequestListener } from 'node:http';
-import { createServer as createTlsServer } from 'node:https';
+import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
+import { createServer as createTlsServer, get as httpsGet } from 'node:https';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, test } from 'node:test';
@@ -12,6 +12,7 @@ import { inspect } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import * as fc from 'fast-check';
 import { schemaOfParts } from '../../../runtime/config/load.ts';
+import { createAgent } from '../../../runtime/http/agent.ts';
 import { HttpClient, type HttpError, type HttpRequest, sendOnce } from '../../../runtime/http/client.ts';
 import { httpClientConfig } from '../../../runtime/http/config.ts';
 import { proxyFor, proxyVariables, useProxy } from '../../../runtime/http/proxy.ts';
@@ -74,6 +75,30 @@ void test('an https proxy is verified under its own name', async (t) => {
   t.after(() => setDefaultCACertificates(usual));
   setDefaultCACertificates([own.certificate]);
   assert.equal((await send()).status, 200);
+});
+
+void test('a request succeeds if the peer behind a proxy answers faster than this thread goes on', async (t) => {
+  const { certificate: ca, key } = await issue('app.test');
+  const source = `const { parentPort, workerData } = require('node:worker_threads');
+    const app = require('node:https').createServer(workerData, (request, response) => response.end());
+    const proxy = require('node:http').createServer().on('connect', (request, socket) => {
+      socket.write('HTTP/1.1 200 OK\\r\\n\\r\\n', () => app.emit('connection', socket));
+    });
+    proxy.listen(0, '127.0.0.1', () => parentPort.postMessage(proxy.address().port));`;
+  const worker = new Worker(source, { eval: true, workerData: { cert: ca, key } });
+  t.after(() => worker.terminate());
+  const [port] = (await once(worker, 'message')) as [number];
+
+  const url = new URL('https://app.test/');
+  const agent = createAgent(url, new URL(`http://127.0.0.1:${port}`), { tls: { ca } });
+  const connect = agent.createConnection.bind(agent);
+  agent.createConnection = (args, done) =>
+    connect(args, (error, socket) => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
+      done!(error, socket);
+    });
+  const [response] = (await once(httpsGet(url, { agent }), 'response')) as [IncomingMessage];
+  assert.equal(response.resume().statusCode, 200);
 });
 
 void test('requests share a tunnel, and a direct client uses none', async (t) => {
