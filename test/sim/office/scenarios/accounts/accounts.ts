@@ -6,7 +6,7 @@
  */
 import assert from 'node:assert/strict';
 import { query } from '../../../../../actors/operations/calls/directory.ts';
-import { changeList } from '../../../../../actors/directory/changes/protocol.ts';
+import { changeList, isHalted } from '../../../../../actors/directory/changes/protocol.ts';
 import { fallback } from '../../../../../runtime/base/errors.ts';
 import { mailboxes } from '../../../../../actors/user-data/mailbox/protocol.ts';
 import { ann, bob, info } from '../../../../actors/people/life-cycle/samples.ts';
@@ -113,8 +113,9 @@ export const accounts: Scenario<State> = {
 };
 
 /**
- * The cluster leaves two things to an operator. Only `mailbox restore` can read its backup, and a change that was under way in a
- * restored backup may be the reason for the restore, so `status` asks to repeat or cancel it.
+ * The cluster leaves three things to an operator. Only `mailbox restore` can read its backup. A change that was under way in a
+ * restored backup may be the reason for the restore, and one that a lock-out has overtaken could undo it, so `status` asks to repeat
+ * or cancel those.
  */
 async function repeatAsTold(
   office: Office,
@@ -122,7 +123,7 @@ async function repeatAsTold(
   { run, directories, returns }: State,
 ): Promise<void> {
   const changes = await query(adminContextOf(office), changeList, { kind: 'list' });
-  const restored = changes.filter(({ state }) => state === 'restored');
+  const halted = changes.filter(isHalted);
   const unfinished = (await directories.listAccounts()).filter(({ state }) => state === 'unfinished');
 
   for (const { kind, args, number, effect, isBeforeRestore } of [...history]) {
@@ -130,15 +131,17 @@ async function repeatAsTold(
     const names = returned?.addresses ?? [
       args.address ?? directories.entries.scim.get(args.id)?.address ?? spareDomain,
     ];
-    const isRestored =
-      isBeforeRestore &&
+    const isNamed =
       effect === 'possible' &&
-      restored.some((change) => change.names.some((name) => names.includes(name)));
+      halted.some(
+        (change) =>
+          (isBeforeRestore || change.state === 'overtaken') && change.names.some((name) => names.includes(name)),
+      );
     const isCutOff =
       kind === 'restoreMailbox' && effect === 'possible' && unfinished.some(({ address }) => names.includes(address));
-    if (isRestored || isCutOff) await run.add(kind, { ...args, repeats: number });
+    if (isNamed || isCutOff) await run.add(kind, { ...args, repeats: number });
   }
-  for (const { id } of restored) await office.call('change-cancel', { id }).catch(fallback(null, 'noSuchChange'));
+  for (const { id } of halted) await office.call('change-cancel', { id }).catch(fallback(null, 'noSuchChange'));
 }
 
 async function checkFinished(office: Office, listed: readonly any[], { owners }: State): Promise<void> {
