@@ -75,7 +75,7 @@ void test('overload: the offer, the accepted share within the offer, and the ele
     offered: number,
     acceptedBySecond: number[],
     elections: number,
-    peakMeanwhile = 90,
+    peakMeanwhile = 100,
     failed = 0,
   ): boolean[] => {
     const offer = {
