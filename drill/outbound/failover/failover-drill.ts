@@ -69,6 +69,9 @@ async function runRounds(
       // Most outages are short, because a failover has the most races in its first seconds.
       const outageMs = round === 0 ? options.outageMsMax : 500 + chance.fraction() ** 3 * (options.outageMsMax - 500);
       await traffic.wave(chance.pick(cluster.nodes));
+      // The first attempts start after the wave is accepted. The verdict reports a fault that still finds none.
+      const isWaiting = async (): Promise<boolean> => (await busiest(cluster.nodes)).unconfirmed > 0;
+      await until('a node waits for a reply', isWaiting, attemptTimeoutMs).catch(() => undefined);
       const { victim, unconfirmed } = await busiest(cluster.nodes);
       const atMs = systemClock.monotonicMs();
       rounds.push({ fault, atMs, unconfirmed });
