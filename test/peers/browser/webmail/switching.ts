@@ -106,7 +106,8 @@ async function keepsScrolling(t: TestContext, world: World): Promise<void> {
   const hour = page.locator('.cal-grid [data-time="20:00:00"]').last();
   const topOf = async (target: Locator): Promise<number> => (await target.boundingBox())!.y;
 
-  await page.goto(`${world.origin}/contacts`);
+  // The search leaves out the users of other tests, who appear among the colleagues some seconds late.
+  await page.goto(`${world.origin}/contacts?q=Person`);
   await page.getByRole('grid').press('End');
   const contactTop = await topOf(contact);
   await follow('Calendar');
