@@ -38,15 +38,16 @@ export async function findAccount(
   let target = await readAddress(reader, now.address);
   // An alias may be newer than the backup.
   if (target?.type !== 'mailbox' && now.account !== null) target = await readAddress(reader, now.account.address);
-  if (target !== null && target.type !== 'mailbox') throw notAMailbox(now.address, target.targets);
-  const found = target === null ? null : await readAccount(reader, target.accountId);
+  const mailbox = target?.type === 'mailbox' ? target : null;
+  const found = mailbox === null ? null : await readAccount(reader, mailbox.accountId);
   const account =
     found === null
       ? null
-      : { ...found, ...(target?.forward && !target.forward.isPaused && { forward: target.forward }) };
+      : { ...found, ...(mailbox?.forward && !mailbox.forward.isPaused && { forward: mailbox.forward }) };
   const renamed = await renamedSince(reader, now.account, account);
   if (renamed !== null)
     return { account: renamed, state: 'existing', isSameMailbox: renamed.mailboxId === now.account?.mailboxId };
+  if (target !== null && target.type !== 'mailbox') throw notAMailbox(now.address, target.targets);
   if (account === null) {
     // A backup of one node (`backup salvage`) can have the shard of the mailbox without those of its address and account.
     if (now.account !== null && (await readMailbox(reader, now.account.mailboxId)).folders.size > 0) {

@@ -168,6 +168,13 @@ void describe('the restore of a removed account', () => {
     assert.equal(await query(world.context, sharedDirectory, { kind: 'has', accountId }), true);
   });
 
+  void test('finds a renamed account whose new address was an alias for others in the backup', async () => {
+    await run('address add help@ --to bob@ info@');
+    const earlier = await backUp(world);
+    for (const line of ['address remove help@', 'account rename ann@ help@']) await run(line);
+    assert.equal(await restoreFrom(world, earlier, { address: 'help@x.example' }), 'existing');
+  });
+
   void test('gives no mail to the next owner of the address', async () => {
     for (const line of ['account rename ann@ anna@', 'address remove ann@']) await run(line);
     await assert.rejects(restore(), /renamed to anna@/);

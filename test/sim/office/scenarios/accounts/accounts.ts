@@ -124,7 +124,7 @@ async function repeatAsTold(
 ): Promise<void> {
   const changes = await query(adminContextOf(office), changeList, { kind: 'list' });
   const halted = changes.filter(isHalted);
-  const unfinished = (await directories.listAccounts()).filter(({ state }) => state === 'unfinished');
+  const listed = await directories.listAccounts();
 
   for (const { kind, args, number, effect, isBeforeRestore } of [...history]) {
     const returned = returns.get(number);
@@ -137,9 +137,13 @@ async function repeatAsTold(
         (change) =>
           (isBeforeRestore || change.state === 'overtaken') && change.names.some((name) => names.includes(name)),
       );
-    const isCutOff =
-      kind === 'restoreMailbox' && effect === 'possible' && unfinished.some(({ address }) => names.includes(address));
-    if (isNamed || isCutOff) await run.add(kind, { ...args, repeats: number });
+    // Mail, calendars and contacts follow after the account is finished, and it may have been renamed since.
+    const begun = listed.find(({ address, state, accountId }) =>
+      state === 'unfinished' ? names.includes(address) : returned?.accountIds.includes(accountId),
+    );
+    const isCutOff = kind === 'restoreMailbox' && effect === 'possible' && begun !== undefined;
+    const renamed = isCutOff && !names.includes(begun.address) ? { address: begun.address } : {};
+    if (isNamed || isCutOff) await run.add(kind, { ...args, ...renamed, repeats: number });
   }
   for (const { id } of halted) await office.call('change-cancel', { id }).catch(fallback(null, 'noSuchChange'));
 }

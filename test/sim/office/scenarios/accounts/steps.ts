@@ -225,7 +225,7 @@ const kinds: Readonly<Record<string, Kind>> = {
         owners.of(address, backup).length > 0
           ? [address]
           : owners.of(address, now).flatMap((id) => owners.addressesOf(id, now, 'primary'));
-      const accountIds = named.flatMap((each) => owners.of(each, backup));
+      const accountIds = returns.get(repeats)?.accountIds ?? named.flatMap((each) => owners.of(each, backup));
       returns.set(number, {
         accountIds,
         addresses: accountIds.flatMap((id) => owners.addressesOf(id, backup, 'primary')),
