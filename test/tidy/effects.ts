@@ -350,7 +350,11 @@ export const allowances: readonly Allowance[] = [
   },
   { place: 'runtime/admin/socket-server.ts', effects: ['http'], because: 'it serves the admin API' },
   { place: 'runtime/admin/admin-socket.ts', effects: ['files'], because: 'it opens a directory to shorten a path' },
-  { place: 'runtime/http/agent.ts', effects: ['network', 'http'], because: 'it connects for the HTTP client' },
+  {
+    place: 'runtime/http/agent.ts',
+    effects: ['network', 'http', 'time'],
+    because: 'it connects for the HTTP client, and starts TLS in a tunnel one turn of the real event loop later',
+  },
   { place: 'runtime/node/rehearsal.ts', effects: ['threads'], because: 'it shares its state with all threads' },
   { place: 'runtime/base/memory.ts', effects: ['threads'], because: 'it shares the memory limit with all threads' },
   { place: 'runtime/config/machine-memory.ts', effects: ['files'], because: 'it reads the limits of cgroups' },
