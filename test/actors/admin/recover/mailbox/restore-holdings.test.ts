@@ -169,10 +169,11 @@ void describe('the restore of a removed account', () => {
   });
 
   void test('finds a renamed account whose new address was an alias for others in the backup', async () => {
-    await run('address add help@ --to bob@ info@');
+    for (const line of ['account add cy@', 'address add help@ --to bob@ info@']) await run(line);
     const earlier = await backUp(world);
-    for (const line of ['address remove help@', 'account rename ann@ help@']) await run(line);
+    for (const line of ['address remove help@', 'account rename cy@ help@']) await run(line);
     assert.equal(await restoreFrom(world, earlier, { address: 'help@x.example' }), 'existing');
+    await remove('help@x.example');
   });
 
   void test('gives no mail to the next owner of the address', async () => {
