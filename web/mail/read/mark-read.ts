@@ -1,6 +1,6 @@
 /** Marks a message as read once its text has been on the screen: loaded, unlocked, in a visible tab, in view, and with nothing over it. */
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { nextFrame } from '../../common/activity.ts';
+import { nextFrame, soon } from '../../common/activity.ts';
 import type { Email } from '../../common/jmap-objects.ts';
 import { act } from '../data/actions.ts';
 import { cachedMessage } from '../data/messages.ts';
@@ -61,10 +61,12 @@ export function useMarkAsRead(root: { readonly current: HTMLElement | null }, em
   };
 
   const cancel = useRef<(() => void) | null>(null);
+  // A mark renders the list again, which would delay the frame that shows the text.
+  const checkAfterPaint = (): void => void (cancel.current = soon('mark as read', 0, () => check.current()));
   const schedule = (): void => {
     cancel.current?.();
     // A hidden tab draws no frame.
-    if (!document.hidden) cancel.current = nextFrame('mark as read', () => check.current());
+    if (!document.hidden) cancel.current = nextFrame('mark as read', checkAfterPaint);
   };
   useLayoutEffect(schedule);
   useLayoutEffect(() => {
