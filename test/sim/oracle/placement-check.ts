@@ -36,5 +36,8 @@ function misplaced({ machines }: SimWorld, shard: ShardId): string | null {
   const now = `${voters.join(' ')} / ${learners.join(' ')}`;
   if (!isThere || !isLearned) return `has ${now} and should have ${goal.voters.join(' ')} / ${goal.learners.join(' ')}`;
   if (goal.assigned === null || goal.assigned === leader.id) return null;
+  // Clocks may start further apart than a leader's may be. Healing sets them right, so the last check has no exception.
+  const { hardware, node } = machines.find(({ id }) => id === goal.assigned)!;
+  if (hardware.skewMs !== 0 && node?.cluster.liveness.mayLead === false) return null;
   return `is led by ${leader.id} and should be by ${goal.assigned}`;
 }

@@ -165,9 +165,10 @@ export const limits: Scenario<State> = {
   steps,
   eventShare: 0.25,
 
-  async check(office, history, { owners }) {
+  async check(office, history, state) {
+    const { owners } = state;
     checkNeverPassed(owners);
-    await removeRemains(office, history);
+    await removeRemains(office, history, state);
     await office.pass(5_000);
 
     for (const domain of [fixed, changing]) await checkUse(office, domain, owners);
@@ -200,11 +201,19 @@ function checkNeverPassed(owners: Owners): void {
  * An operator must finish or remove what a restored backup or an interrupted `mailbox restore` has left half made. Without one of those
  * two, nothing may be left.
  */
-async function removeRemains(office: Office, history: readonly Operation[]): Promise<void> {
+async function removeRemains(
+  office: Office,
+  history: readonly Operation[],
+  { run, directories }: State,
+): Promise<void> {
   const needsOperator = history.some(
     ({ kind, effect, isBeforeRestore }) => effect === 'possible' && (isBeforeRestore || kind === 'restoreMailbox'),
   );
   if (!needsOperator) return;
+
+  // An account of a directory cannot be removed by hand. The next sync or request of the provider finishes it.
+  await directories.sync('n1');
+  for (const id of directories.entries.scim.keys()) await run.add('scim', { id });
 
   for (const { id, state, names } of await query(adminContextOf(office), changeList, { kind: 'list' })) {
     if (state !== 'restored') continue;
