@@ -133,7 +133,9 @@ async function admit(world: SimWorld, core: CoreApi, machine: Machine): Promise<
       if (!(error instanceof OperationError)) throw error;
       world.note(`${machine.id} is not let in yet: ${error.code}`);
       // The clock of whoever leads may have jumped behind the token's end; and one that asks again may be in and have started.
-      const isAgain = error.transient || error instanceof Unsure || error.code === 'tokenExpired';
+      // Creating a token for another node removes the expired ones, which are then unknown.
+      const isExpired = error.code === 'tokenExpired' || (error.code === 'tokenUnknown' && world.happened.has('jump'));
+      const isAgain = error.transient || error instanceof Unsure || isExpired;
       if (error.code === 'nodeIdTaken' && machine.isUp) return;
       if (!isAgain) throw error;
     }
