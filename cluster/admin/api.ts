@@ -19,7 +19,7 @@ import type {
 export const clusterApi = {
   /** Returns this node's view of the cluster, completed by the leaders of all shards. */
   report: coreMethod<void, ClusterReport>('cluster'),
-  /** Returns the groups that a node leads. With `lacking`, only those with a replica that is behind; older nodes return all. */
+  /** Returns the groups that a node leads. With `lacking`, only those with a replica that is behind or missing; older nodes return all. */
   ledGroups: coreMethod<'lacking' | null, readonly GroupReport[]>('clusterLed'),
   /** Returns what a node knows about itself. Nodes of the first release reject it with `unknownTopic`. */
   nodeHealth: coreMethod<null, NodeHealth>('nodeHealth'),

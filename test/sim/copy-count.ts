@@ -192,9 +192,11 @@ async function toleranceAt(world: SimWorld, machine: Machine): Promise<number> {
   };
 
   const map = machine.node!.cluster.membership.map!;
-  const reporter = reporterOf(world, machine);
-  reporter.mapChanged(map);
-  const report = await mergedReport(reporter.report(map), { clock: machine.life!.clock, ask, waitMs: () => pollMs });
+  const report = await mergedReport(reporterOf(world, machine).report(map), {
+    clock: machine.life!.clock,
+    ask,
+    waitMs: () => pollMs,
+  });
   return faultToleranceOf(factsOf(report));
 }
 
@@ -209,5 +211,7 @@ function reporterOf({ plan }: SimWorld, { id, life, node }: Machine): StatusRepo
     shardCount: plan.shardCount,
   });
   reporter.of(node!.cluster, { links: () => [], refusals: () => [] }, { table: () => [] });
+  const { map } = node!.cluster.membership;
+  if (map !== null) reporter.mapChanged(map);
   return reporter;
 }

@@ -106,10 +106,15 @@ export class StatusReporter {
     return this.#parts?.cluster.liveness.isAlive(node) === false ? (this.#sinceMs.get(node) ?? null) : null;
   }
 
-  /** The shards that this node leads now, for others who have no copy of them. @param isLacking only those where a voter lacks mail */
+  /**
+   * The shards that this node leads now, for others who have no copy of them.
+   * @param isLacking only those where a voter lacks mail or a desired one has no vote. A removed replica may not know of its removal.
+   */
   ledHere(isLacking: boolean): GroupReport[] {
+    const lacksVoter = ({ shard, configuration }: GroupStatus): boolean =>
+      this.#placement?.voters[shard]?.some((node) => !configuration.voters.includes(node)) === true;
     const led = this.#parts!.cluster.host.status().filter((group) => {
-      return group.role === 'leader' && (!isLacking || catchingUp(group).length > 0);
+      return group.role === 'leader' && (!isLacking || catchingUp(group).length > 0 || lacksVoter(group));
     });
     return led.map((group) => this.#groupReport(group));
   }

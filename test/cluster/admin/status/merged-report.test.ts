@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { factsOf } from '../../../../cluster/admin/status/facts.ts';
 import type { ClusterReport, GroupReport } from '../../../../cluster/admin/status/report.ts';
 import { mergedReport } from '../../../../cluster/admin/status/merged-report.ts';
+import { faultToleranceOf } from '../../../../cluster/admin/status/fault-tolerance.ts';
+import { StatusReporter } from '../../../../cluster/admin/status/status-reporter.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../../../runtime/base/ids.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
@@ -98,6 +100,37 @@ void test('whose copy lacks mail is known to those who lead: they are asked also
       [2, ['n3']],
     ],
   );
+});
+
+void test('a node that was removed from a shard without knowing it does not count its own vote', async () => {
+  const all = 'n1 n2 n3 n4 n5';
+  const claims = [{ node: id('n2'), shard: 1 as ShardId, term: 9 }];
+  const own = sample({
+    nodes: all,
+    shards: 2,
+    voters: () => all,
+    leader: (shard) => (shard === 1 ? 'n2' : 'n1'),
+    rest: { claims, placement: { voters: [all, all, all].map(ids), assigned: [null, null, null] } },
+  });
+
+  const toleranceIfLeaderHas = async (voters: string): Promise<number> => {
+    const clock = new FakeClock();
+    const about = { self: id('n2'), version: '1', incarnation: 1, clusterId: 'cl1', shardCount: 2 };
+    const leader = new StatusReporter({ ...about, clock, meshAddress: () => null });
+    const configuration = { voters: ids(voters), learners: [], witness: null };
+    const host = { status: () => [{ ...led(1, voters), configuration, followers: [] }], appliedTimeMs: () => 0 };
+    leader.of(
+      { host, desired: { goal: () => ({ voters: ids(all), assigned: null }) } } as never,
+      {} as never,
+      {} as never,
+    );
+    leader.mapChanged(own.map!);
+
+    const report = await merged(own, async (_, which) => leader.ledHere(which === 'lacking'), clock);
+    return faultToleranceOf(factsOf(report));
+  };
+  assert.equal(await toleranceIfLeaderHas(all), 2);
+  assert.equal(await toleranceIfLeaderHas('n2 n3 n4 n5'), 1);
 });
 
 void test('who leads nothing is not asked, nor who is dead', async () => {
