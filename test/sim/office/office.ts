@@ -16,7 +16,7 @@ import type { AdminRow } from '../../../runtime/admin/admin-row.ts';
 import type { BackupReader } from '../../../runtime/backup/repository/protocol.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { hourMs } from '../../../runtime/base/durations.ts';
-import { OperationError } from '../../../runtime/base/errors.ts';
+import { errorData, OperationError } from '../../../runtime/base/errors.ts';
 import { randomText } from '../../../runtime/base/ids.ts';
 import { unlessAborted } from '../../../runtime/base/waiting.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -62,6 +62,22 @@ export async function submitText(
     principal: { kind: 'node', id: 'test' },
   });
   return mailId;
+}
+
+/** A download breaks off when its node ends, as it does on a socket. */
+async function* cutOffBy(ended: AbortSignal, bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const pieces = bytes[Symbol.asyncIterator]();
+  try {
+    for (;;) {
+      const piece = await unlessAborted(ended, pieces.next());
+      if (piece.done) return;
+      yield piece.value;
+    }
+  } catch (error) {
+    throw ended.aborted ? nodeWentAway(error) : error;
+  } finally {
+    if (!ended.aborted) await pieces.return?.();
+  }
 }
 
 export class Office {
@@ -113,7 +129,9 @@ export class Office {
     const random = world.dice.split(`command ${world.timeline.events}`);
     const transport = memoryTransport({
       run: (endpoint, args, upload) => this.#invoke(endpoint, args, upload, node),
-      bug: (what, error) => world.fail(what, error),
+      bug(what, error) {
+        if (errorData(error).code !== 'nodeWentAway') world.fail(what, error);
+      },
     });
     return runCommandLine(words, {
       input,
@@ -256,7 +274,12 @@ export class Office {
 
   #invoke(row: AdminRow, args: unknown, upload?: Uint8Array, node?: string): Promise<unknown> {
     this.world.note(`call ${row.name}`);
-    return this.on(node, (context) => invoke(row, localCaller, context, args, upload));
+    return this.on(node, async (context) => {
+      const { signal } = this.node(node).ended;
+      const result = await invoke(row, localCaller, context, args, upload);
+      const isStream = row.transfer === 'download' || row.transfer === 'convert';
+      return isStream ? cutOffBy(signal, result as AsyncIterable<Uint8Array>) : result;
+    });
   }
 
   #machine(name: string): Machine {
