@@ -84,6 +84,8 @@ export class Office {
   readonly world: OfficeWorld;
   /** The right time, whatever the nodes believe. */
   readonly clock: Clock;
+  /** The time that `pass` has spent without a quorum. */
+  outageMs = 0;
 
   constructor(world: OfficeWorld) {
     this.world = world;
@@ -182,6 +184,7 @@ export class Office {
     assert.ok(durationMs >= 0, `${durationMs} is not a number of milliseconds.`);
     const endMs = world.nowMs + durationMs;
     await this.rest();
+    if (!world.hasQuorum) this.outageMs += durationMs;
 
     while (world.nowMs < endMs) {
       const nextTimerMs = world.hasQuorum ? world.nextTimerMs : endMs;

@@ -5,6 +5,7 @@
  * an accepted message unless it refuses the recipient, and then the sender gets one bounce.
  */
 import assert from 'node:assert/strict';
+import { dayMs } from '../../../../runtime/base/durations.ts';
 import type { Office } from '../office.ts';
 import type { Operation, Scenario } from '../scenario.ts';
 
@@ -45,7 +46,7 @@ export const mail: Scenario = {
   async check(office, history) {
     for (const person of people) {
       const sources = await sourcesOf(office, person);
-      for (const operation of history) checkMailbox(person, sources, operation);
+      for (const operation of history) checkMailbox(person, sources, operation, office.outageMs);
     }
 
     // A restore holds the queued mail until an operator releases it.
@@ -61,6 +62,7 @@ function checkMailbox(
   person: string,
   sources: readonly string[],
   { number, args, effect, isBeforeRestore }: Operation,
+  outageMs: number,
 ): void {
   const about = sources.filter((source) => source.includes(`<${number}@example.org>`));
   const bounces = about.filter((source) => source.includes('multipart/report')).length;
@@ -77,8 +79,10 @@ function checkMailbox(
   // A backup can hold a bounce that its queue still offers, and a mailbox recognises the repetition only for a day or two.
   const isUnsure = isBounced && isBeforeRestore && effect !== 'none';
   const expectedBounces = isUnsure ? [0, 1, 2] : allowedCounts[isBounced ? effect : 'none'];
+  // So can a cluster that stops between storing a bounce and recording that, and stays down for longer.
+  const isRepeated = bounces === 2 && expectedBounces.includes(1) && outageMs > dayMs;
   assert.ok(
-    expectedBounces.includes(bounces),
+    expectedBounces.includes(bounces) || isRepeated,
     `A sender has the wrong number of bounces: ${person} has ${bounces} of message ${number}.`,
   );
 }
