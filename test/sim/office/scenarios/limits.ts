@@ -168,18 +168,26 @@ export const limits: Scenario<State> = {
   async check(office, history, state) {
     const { owners } = state;
     checkNeverPassed(owners);
-    await removeRemains(office, history, state);
+    const excess = await removeRemains(office, history, state);
     await office.pass(5_000);
 
     for (const domain of [fixed, changing]) await checkUse(office, domain, owners);
     const { use } = await office.call('domain-show', { domain: fixed });
-    assert.ok(use.accounts <= accountsMax && use.aliases <= aliasesMax, `A limit is passed: ${JSON.stringify(use)}.`);
+    assert.ok(
+      use.accounts <= accountsMax + excess.accounts && use.aliases <= aliasesMax + excess.aliases,
+      `A limit is passed: ${JSON.stringify(use)}.`,
+    );
 
     for (const domain of [fixed, changing]) await checkDeferral(office, domain);
-    await fill(office, accountsMax - use.accounts, 'accountLimitReached', (address) => `account add ${address}`);
     await fill(
       office,
-      aliasesMax - use.aliases,
+      Math.max(0, accountsMax - use.accounts),
+      'accountLimitReached',
+      (address) => `account add ${address}`,
+    );
+    await fill(
+      office,
+      Math.max(0, aliasesMax - use.aliases),
       'aliasLimitReached',
       (address) => `address add x${address} --to x@far.example`,
     );
@@ -200,16 +208,19 @@ function checkNeverPassed(owners: Owners): void {
 /**
  * An operator must finish or remove what a restored backup or an interrupted `mailbox restore` has left half made. Without one of those
  * two, nothing may be left.
+ *
+ * Returns by how much the limits may then be passed. A restored rename between domains holds no place, and is finished all the same.
  */
 async function removeRemains(
   office: Office,
   history: readonly Operation[],
   { run, directories }: State,
-): Promise<void> {
+): Promise<{ accounts: number; aliases: number }> {
+  const excess = { accounts: 0, aliases: 0 };
   const needsOperator = history.some(
     ({ kind, effect, isBeforeRestore }) => effect === 'possible' && (isBeforeRestore || kind === 'restoreMailbox'),
   );
-  if (!needsOperator) return;
+  if (!needsOperator) return excess;
 
   // An account of a directory cannot be removed by hand. The next sync or request of the provider finishes it.
   await directories.sync('n1');
@@ -221,14 +232,18 @@ async function removeRemains(
     const renames = history.filter(
       ({ kind, args }) => kind === 'rename' && args.address === names[0] && names.includes(args.other),
     );
-    for (const { args } of renames)
-      await office.json(['account', 'rename', args.address, args.other]).catch(fallback(null));
+    for (const { args } of renames) {
+      const result = await office.json(['account', 'rename', args.address, args.other]).catch(fallback(null));
+      const [leaves, enters] = [args.address, args.other].map((address) => address.endsWith(`@${fixed}`));
+      if (result?.renamed === true && leaves !== enters) excess[enters ? 'accounts' : 'aliases']++;
+    }
     await office.call('change-cancel', { id }).catch(fallback(null, 'noSuchChange'));
   }
   const { accounts } = await office.call('account-list', { domain: null, after: null, limit: 100 });
   for (const { address, state } of accounts)
     if (state === 'unfinished') await office.json(['account', 'remove', address, '--yes']).catch(fallback(null));
   await office.json(['address', 'repair']);
+  return excess;
 }
 
 async function checkUse(office: Office, domain: string, owners: Owners): Promise<void> {
