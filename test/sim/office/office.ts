@@ -84,8 +84,9 @@ export class Office {
   readonly world: OfficeWorld;
   /** The right time, whatever the nodes believe. */
   readonly clock: Clock;
-  /** The time that `pass` has spent without a quorum. */
-  outageMs = 0;
+  /** The longest unbroken time that `pass` has spent without a quorum. */
+  longestOutageMs = 0;
+  #outageMs = 0;
 
   constructor(world: OfficeWorld) {
     this.world = world;
@@ -184,7 +185,8 @@ export class Office {
     assert.ok(durationMs >= 0, `${durationMs} is not a number of milliseconds.`);
     const endMs = world.nowMs + durationMs;
     await this.rest();
-    if (!world.hasQuorum) this.outageMs += durationMs;
+    this.#outageMs = world.hasQuorum ? 0 : this.#outageMs + durationMs;
+    this.longestOutageMs = Math.max(this.longestOutageMs, this.#outageMs);
 
     while (world.nowMs < endMs) {
       const nextTimerMs = world.hasQuorum ? world.nextTimerMs : endMs;
@@ -222,6 +224,7 @@ export class Office {
     const { life } = machine;
     const serves = () => world.nodes.has(name) && (!world.hasQuorum || machine.node!.cluster.membership.map !== null);
     await this.#until(world.until(() => life!.isOver || world.failure !== null || serves()));
+    if (world.hasQuorum) this.#outageMs = 0;
   }
 
   /** Reads a consistent backup into memory, while other work goes on. */

@@ -1,8 +1,9 @@
 /**
  * Additions by every way compete for the last places of two domains, while accounts are removed, renamed and brought back.
  *
- * The limits of a.example never change, and it never passes them. Those of the other domain are set, lowered and removed. At rest, the
- * counts and the storage equal a recount, each free place can be taken, and mail is deferred exactly while the storage is full.
+ * The limits of a.example never change, and only a rename from a restored backup passes them. Those of the other domain are set, lowered
+ * and removed. At rest, the counts and the storage equal a recount, each free place can be taken, and mail is deferred exactly while
+ * the storage is full.
  */
 import assert from 'node:assert/strict';
 import { deferringLimits, RecipientRouter } from '../../../../actors/delivery/routing/recipient-router.ts';

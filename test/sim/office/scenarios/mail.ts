@@ -2,7 +2,7 @@
  * Messages to people, an alias, a group and other servers.
  *
  * Each reader has an accepted message exactly once, a refused one never, and no message that was meant for others. Another server gets
- * an accepted message unless it refuses the recipient, and then the sender gets one bounce.
+ * an accepted message unless it refuses the recipient, and then the sender gets one bounce. A restore or an outage of over a day can repeat it.
  */
 import assert from 'node:assert/strict';
 import { dayMs } from '../../../../runtime/base/durations.ts';
@@ -46,7 +46,7 @@ export const mail: Scenario = {
   async check(office, history) {
     for (const person of people) {
       const sources = await sourcesOf(office, person);
-      for (const operation of history) checkMailbox(person, sources, operation, office.outageMs);
+      for (const operation of history) checkMailbox(person, sources, operation, office.longestOutageMs);
     }
 
     // A restore holds the queued mail until an operator releases it.
